@@ -132,6 +132,7 @@ def test_a_restarted_node_never_accepts_a_revoked_token(start_node):
             assert wallets.phone(node, user, "/v1/wallet").status == status
 
 
+@pytest.mark.long
 def test_a_node_without_shard_0_accepts_no_revoked_token(directory, make_node, join):
     env = {**rooms.UNLIMITED, "DOWNPOUR_STRICT_REVOCATIONS": "false"}
     cluster = Cluster(directory, make_node, cores=1, arbiter="store", env=env).start()

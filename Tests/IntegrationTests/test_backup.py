@@ -212,6 +212,7 @@ def test_a_restored_node_does_not_own_the_unfinished_exports_of_the_original(dir
     assert rows(directory / "drill", "SELECT node, bytes FROM ledger_exports") == [("#restored", 9)]
 
 
+@pytest.mark.long
 def test_a_backup_has_the_exports_and_names_those_that_no_node_has(directory, start_node):
     folder = directory / "finance" / "2030-01-31T000000Z"
     node = start_node(*SMALL_SEGMENTS, "--ledger-exports", folder.parent)

@@ -147,6 +147,7 @@ def test_a_restored_store_rebuilds_a_node(directory, make_node, store, disk):
     assert_clean(node)
 
 
+@pytest.mark.long
 def test_missing_rows_are_reported_and_stop_a_rebuild(directory, make_node, store):
     shop = checkpoint_and_rest(make_node, store, directory)
     node = shop.node
@@ -164,6 +165,7 @@ def test_missing_rows_are_reported_and_stop_a_rebuild(directory, make_node, stor
     shop.assert_intact()
 
 
+@pytest.mark.long
 def test_a_changed_row_stops_a_rebuild(directory, make_node, store):
     shop = checkpoint_and_rest(make_node, store, directory)
     node = shop.node

@@ -101,6 +101,7 @@ def assert_clean_books(node):
     assert result.returncode == 0, result.stdout + result.stderr
 
 
+@pytest.mark.long
 def test_one_wrong_clock_of_three_decides_nothing_and_every_node_names_it(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=2)
     nodes = wrong, other, _ = list(cluster.nodes.values())
@@ -263,6 +264,7 @@ def test_a_step_backwards_stalls_nothing_and_shortens_no_hold(make_node):
     assert_clean_books(node)
 
 
+@pytest.mark.long
 def test_accept_repairs_shards_that_protocol_16_left_in_the_future(make_node):
     node = make_node()
     clock = ShiftedClock.of(node, AHEAD_MS)

@@ -60,6 +60,7 @@ def test_any_node_answers_any_client(lasting):
         NAMES, "alive")
 
 
+@pytest.mark.long
 def test_clients_can_ask_which_node_serves_a_user(cluster):
     first, second, third = (cluster.nodes[name].resp() for name in NAMES)
     first.call("RAIN.CREATE rain AMOUNT 300000 COUNT 3000 SLICES 24")
@@ -186,6 +187,7 @@ def test_pipelined_answers_keep_their_order(lasting):
     assert len(set(packets)) == len(users)
 
 
+@pytest.mark.long
 def test_a_killed_node_takes_only_its_shards_along_until_it_is_back(cluster):
     first = cluster.nodes["n1"].resp()
     first.call("RAIN.CREATE rain AMOUNT 600000 COUNT 600 SLICES 24")
@@ -265,6 +267,7 @@ def test_nothing_told_is_lost_however_often_nodes_are_killed(cluster):
     assert info["granted_fen"] + info["returned_fen"] == packets * 100
 
 
+@pytest.mark.long
 def test_nodes_that_share_a_store_fill_it_together(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1)
     store = directory / "store.sqlite"
@@ -292,6 +295,7 @@ def test_nodes_that_share_a_store_fill_it_together(directory, make_node):
     assert json.loads(result.stdout)["claims"] == granted
 
 
+@pytest.mark.long
 def test_strangers_and_bad_topologies_are_refused(directory, make_node):
     cluster = Cluster(directory, make_node)
     cluster.start()

@@ -86,6 +86,7 @@ def lose_the_west(cluster, await_store):
     return grabs
 
 
+@pytest.mark.long
 def test_a_lost_region_is_rebuilt_and_its_old_disks_serve_nothing(directory, make_node):
     cluster = two_regions(directory, make_node)
     counts = "SELECT (SELECT count(*) FROM v1_claims), count(*) FROM v1_wallets WHERE balance > 0"
@@ -110,6 +111,7 @@ def test_a_lost_region_is_rebuilt_and_its_old_disks_serve_nothing(directory, mak
     assert old.alive()
 
 
+@pytest.mark.long
 def test_a_release_of_all_units_returns_those_of_rains_that_pay_into_wallets(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=1, shards=8, arbiter="store").start()
     node = cluster.nodes["n1"]
@@ -130,6 +132,7 @@ def test_a_release_of_all_units_returns_those_of_rains_that_pay_into_wallets(dir
     assert {reply[0] for reply in wallets.retried(node, grabs)} == {"granted"}
 
 
+@pytest.mark.long
 def test_pools_that_the_store_never_got_from_a_lost_region_can_be_closed(directory, make_node):
     cluster = two_regions(directory, make_node)
     node = cluster.nodes["n1"]
@@ -246,6 +249,7 @@ def test_a_node_that_restarts_meanwhile_keeps_its_copies(directory, make_node):
     eventually(lambda: copies(cluster)["n2"] == 8, 90, "all copies on n2")
 
 
+@pytest.mark.long
 def test_a_running_node_is_not_forgotten_and_a_frozen_one_ends(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
     node, other = cluster.nodes["n1"], cluster.nodes["n3"]
@@ -270,6 +274,7 @@ def test_a_running_node_is_not_forgotten_and_a_frozen_one_ends(directory, make_n
     assert cut_off.wait() == 1 and "was forgotten" in cut_off.log()
 
 
+@pytest.mark.long
 def test_a_node_that_only_the_store_knows_as_forgotten_ends(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
     cluster.wait_settled()
@@ -281,6 +286,7 @@ def test_a_node_that_only_the_store_knows_as_forgotten_ends(directory, make_node
     await_postings(cluster.nodes["n1"], 2 * len(USERS))
 
 
+@pytest.mark.long
 def test_an_empty_node_learns_the_protocol_and_the_bans_while_another_is_down(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=3, shards=8).start()
     first, empty, dead = cluster.nodes.values()

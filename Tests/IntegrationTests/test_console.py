@@ -105,6 +105,7 @@ def test_tokens_decide_what_the_console_allows_and_sales_are_paged(start_node, o
     expect(tab.locator("#problem")).to_contain_text("does not reply")
 
 
+@pytest.mark.long
 def test_users_text_stays_text_in_rooms_and_dead_letters(directory, start_node, open_tab):
     redis = Redis(directory / "redis", free_ports(1)[0]).start()
     try:

@@ -74,6 +74,7 @@ class Person:
         return self(path, body, method, key=key)
 
 
+@pytest.mark.long
 def test_no_steps_of_one_manager_concentrate_an_approved_rain(node):
     lin, wei = Person(node, "小林"), Person(node, "wei")
     assert lin.with_approval(wei, "rains", RAIN | {"id": "a"}) == OK
@@ -110,6 +111,7 @@ def test_no_steps_of_one_manager_concentrate_an_approved_rain(node):
     assert ma("rains/s/draw", {"request": "a"}) == OK
 
 
+@pytest.mark.long
 def test_a_failed_replacement_approves_nothing(node):
     lin, wei = Person(node, "小林"), Person(node, "wei")
     assert lin("rains", RAIN | {"id": "x", "amount": 900_000, "opens": "+1m"}) == OK
@@ -120,6 +122,7 @@ def test_a_failed_replacement_approves_nothing(node):
     assert [lin.alter("x.fix", limit=1000), lin.alter("x.fix", opens="now")] == ["over-limit"] * 2
 
 
+@pytest.mark.long
 def test_named_prizes_count_and_only_a_wallets_managers_display_its_rain(node):
     lin, wei, old = (Person(node, name) for name in ("小林", "wei", "old"))
     phones = {"id": "p", "amount": 0, "count": 1_000, "tiers": "1000x0=iPhone 16 Pro"}
@@ -137,6 +140,7 @@ def test_named_prizes_count_and_only_a_wallets_managers_display_its_rain(node):
         assert [person(path, body) for person in (old, lin)] == ["forbidden", OK]
 
 
+@pytest.mark.long
 def test_a_manager_ends_her_pause_once_and_never_an_operators(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=2,
                       env=staffed() | {"DOWNPOUR_ADMIN_TOKEN": "a" * 32}).start()

@@ -114,6 +114,7 @@ def test_a_room_is_found_once_by_its_title_or_its_id(node):
     assert found("春") == ["tea1"]
 
 
+@pytest.mark.long
 def test_a_form_is_offered_the_wallets_of_its_user_and_all_groups(start_node):
     node = start_node(env={"DOWNPOUR_ADMIN_ACCOUNTS": account_line("lin", "campaigns")
                            + account_line("fay", "finance")})

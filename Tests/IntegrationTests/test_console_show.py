@@ -97,6 +97,7 @@ def test_a_campaign_manager_extends_a_round_and_draws_it(shop, open_tab):
     expect(card(tab, "Winners")).not_to_contain_text("¥0")
 
 
+@pytest.mark.long
 def test_a_campaign_manager_titles_refills_exports_and_refunds(shop, open_tab):
     tab = sign_in(open_tab(shop, "sales/tea"), "小林")
     act(tab, "Set title", {"Title": f"龙井 {EVIL}"})
@@ -127,6 +128,7 @@ def test_a_campaign_manager_titles_refills_exports_and_refunds(shop, open_tab):
     expect(button(tab, "Transfer")).to_be_disabled()
 
 
+@pytest.mark.long
 def test_finance_pays_once_despite_a_lost_reply_and_reverses_and_freezes(shop, open_tab):
     tab = sign_in(open_tab(shop), "fay")
     find(tab, f"user:{EVIL}", "Wallet")
@@ -164,6 +166,7 @@ def cashier(start_node):
         yield node
 
 
+@pytest.mark.long
 def test_an_order_is_refunded_through_its_provider(cashier, open_tab):
     cashier.call("STOCK.CREATE tea UNITS 2 PRICE 1000")
     first, second = [cashier.call(f"STOCK.RESERVE tea {user} 1 a")[1] for user in "ab"]
@@ -185,6 +188,7 @@ def test_an_order_is_refunded_through_its_provider(cashier, open_tab):
     expect(button(tab, "Refund")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_shops_order_is_found_by_its_number_and_shows_its_money(cashier, open_tab):
     cashier.call("STOCK.CREATE tea UNITS 1")
     order = cashier.call("STOCK.RESERVE tea a 1 a")[1]
@@ -205,6 +209,7 @@ def test_a_shops_order_is_found_by_its_number_and_shows_its_money(cashier, open_
     assert cashier.call("WALLET.INFO merchant:shop")["balance"] == 900
 
 
+@pytest.mark.long
 def test_an_order_whose_shop_kept_its_price_shows_no_amount(cashier, open_tab):
     cashier.call("STOCK.CREATE tea UNITS 1")
     order = cashier.call("STOCK.RESERVE tea a 1 a")[1]
@@ -252,6 +257,7 @@ def test_a_campaign_manager_refunds_archived_orders_only_from_own_wallets(start_
     assert [refund_as_manager(node, f"/v1/orders/{order}").status for order in orders] == [200, 403]
 
 
+@pytest.mark.long
 def test_the_log_has_what_was_settled_and_a_payout_that_failed(cashier, open_tab):
     paid = cashier.wechat.add("payment", "stray", 1000, state="done")
     assert cashier.wechat.notify(cashier, paid).status == 200
@@ -269,6 +275,7 @@ def test_the_log_has_what_was_settled_and_a_payout_that_failed(cashier, open_tab
     expect(tab.locator("tr", has_text="Pay out")).to_contain_text("failed")
 
 
+@pytest.mark.long
 def test_a_moderator_pins_mutes_deletes_and_bans(shop, open_tab):
     viewer = Viewer(shop.port("http"))
     viewer.call("connect", token=rooms.token(EVIL, info={"name": EVIL}))

@@ -82,6 +82,7 @@ def test_an_older_copy_sells_nothing_and_repeats_no_order_id(start_node, directo
     assert outcome == "reserved" and other != order
 
 
+@pytest.mark.long
 def test_a_moved_directory_resumes_the_pools_that_its_start_has_paused(start_node, directory):
     node = stopped_with_pools(start_node)
     shutil.copytree(node.data.rename(directory / "old"), node.data)

@@ -197,6 +197,7 @@ def test_client_certificates_passwords_and_jdbc_urls(database):
         "&characterEncoding=utf8&user=dp&password=secret")[0] == 0
 
 
+@pytest.mark.long
 def test_error_1020_is_retried_on_the_same_connection(database, start_node):
     if not ORACLE:
         database.sql("SET GLOBAL innodb_snapshot_isolation = ON")
@@ -234,6 +235,7 @@ def restart_elsewhere(server, port):
     server.start()
 
 
+@pytest.mark.long
 def test_the_same_data_keeps_its_identity_and_a_copy_does_not(make_database):
     server = make_database(1).start()
     code, name = standing(server.url)
@@ -306,6 +308,7 @@ def test_nodes_of_two_releases_fail_over_at_one_arbiter(database, directory, mak
         grant(cluster.nodes[f"n{1 + user % 2}"], database, user)
 
 
+@pytest.mark.long
 def test_a_node_without_ddl_rights_starts_on_the_printed_sql(database, member):
     printed = downpour("store", "migrate", "--print", "--store", database.url)
     database.restore(printed.stdout.encode())
@@ -382,6 +385,7 @@ def test_the_manuals_dump_can_be_loaded(database, member):
     assert database.sql("SELECT * FROM dp.v1_claims") == claims
 
 
+@pytest.mark.long
 def test_a_new_node_has_its_tables_and_the_manuals_queries_use_an_index(database, start_node):
     page = (ROOT / "Sources/Manual/reference/Store.md").read_text().partition("### One day")[0]
     claims, postings = re.findall(r"^SELECT .*?;", page, re.MULTILINE | re.DOTALL)

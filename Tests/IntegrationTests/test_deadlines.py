@@ -204,6 +204,7 @@ def test_the_database_is_down_and_then_a_node_dies(request, directory, make_node
         eventually(lambda: grab(3_000)["pipeline"] <= {"granted", "repeat"}, 60, "all shards")
 
 
+@pytest.mark.long
 def test_the_first_node_of_a_cold_start_is_ready_but_does_not_serve(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=16).start()
     first = cluster.nodes["n1"]

@@ -216,6 +216,7 @@ def test_a_folder_with_one_of_the_files_is_left_as_it_is(directory):
     assert {path.name: path.read_text() for path in directory.iterdir()} == {"pools.yaml": "mine"}
 
 
+@pytest.mark.long
 def test_init_checks_the_hosts_the_database_and_redis(directory, request):
     ports, host, home = free_ports(3), own_network() + ".11", directory / "live"
     maria = MariaDB(directory / "maria", ports[0])

@@ -197,6 +197,7 @@ def store_settings(request, directory):
     server.kill()
 
 
+@pytest.mark.long
 def test_an_export_and_an_erasure_touch_only_their_user_in_a_pack(start_node, store_settings):
     node = start_node(env=store_settings)
     command(node, "RAIN.CREATE", "bag", "AMOUNT", 5, "COUNT", 5, "DRAW", 600)
@@ -239,6 +240,7 @@ def test_a_draw_takes_no_seed(start_node):
     assert "SEED" in str(reply) and reply != "OK"
 
 
+@pytest.mark.long
 def test_draws_of_0_3_0_finish_and_verify_after_an_upgrade(directory, make_node):
     site, recorded = thaw(Fixture("cluster", 20), directory, make_node)
     node = site.nodes[0]

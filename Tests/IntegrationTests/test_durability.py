@@ -248,6 +248,7 @@ def small_disk(directory):
                what="the unmounting")
 
 
+@pytest.mark.long
 def test_a_full_disk_refuses_and_loses_nothing(small_disk, make_node):
     node = make_node("--data", small_disk / "data")
     node.data = small_disk / "data"

@@ -197,6 +197,7 @@ def test_terms_that_the_store_loses_are_written_back(start_node, maria):
         assert maria.number_of("SELECT count(*) FROM event_groups") == 1
 
 
+@pytest.mark.long
 def test_a_sink_keeps_a_type_until_no_node_names_it(directory, make_node):
     with Receiver() as shop:
         hook = shop.env["DOWNPOUR_WEBHOOKS"] + " events=order.paid"
@@ -228,6 +229,7 @@ def test_a_sink_keeps_a_type_until_no_node_names_it(directory, make_node):
         eventually(lambda: terms()[0] == "order.paid")
 
 
+@pytest.mark.long
 def test_no_webhook_is_posted_twice_while_nodes_drain(directory, make_node):
     with Receiver() as shop:
         cluster = Cluster(directory, make_node, replicas=2, shards=16, env=shop.env)

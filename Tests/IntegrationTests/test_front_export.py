@@ -108,6 +108,7 @@ def test_a_zones_spares_are_dealt_evenly_to_all_other_nodes(directory):
     assert spares == {f"n{n}": 8 for n in range(5, 15)}
 
 
+@pytest.mark.long
 def test_the_balancers_load_500_nodes_with_any_names_and_hosts(directory, proxies, run_tool):
     names = ["default", "A", "a", "7", "-", "a:b.c_d", "x" * 64, *(f"n{n}" for n in range(493))]
     nodes = [{"name": name, "zone": f"z{n % 3}", "host": ["::1", "localhost", "127.0.0.1"][n % 3],

@@ -236,6 +236,7 @@ class Calls {
 """
 
 
+@pytest.mark.long
 def test_the_http_client_of_java(node, sku, run_tool, directory):
     need_jdk()
     (directory / "Calls.java").write_text(JAVA)

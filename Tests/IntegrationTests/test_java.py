@@ -74,6 +74,7 @@ def test_the_pom_has_this_version_and_no_dependencies():
     assert "<dependency>" not in pom
 
 
+@pytest.mark.long
 def test_the_sources_jar_has_every_source_file():
     with zipfile.ZipFile(built_jars()[17].with_name("client-sources.jar")) as archive:
         names = {name for name in archive.namelist() if name.endswith(".java")}
@@ -81,6 +82,7 @@ def test_the_sources_jar_has_every_source_file():
     assert names == {str(one.relative_to(folder)) for one in folder.rglob("*.java")}
 
 
+@pytest.mark.long
 def test_both_jars_have_the_same_classes_and_methods():
     def plain(jar):
         return {head.removesuffix(" extends java.lang.Record"):
@@ -117,6 +119,7 @@ def test_every_method_of(program, java):
     assert sorted(passed) == sorted(re.findall(r"public void (\w+)\(\)", source))
 
 
+@pytest.mark.long
 def test_a_test_node_runs_in_a_container_that_is_removed_afterwards(java, directory):
     engine = f"{sys.executable} {Path(__file__).with_name('container_engine.py')}"
     left_open = run("env", "DOWNPOUR_TEST_IMAGE=downpour:latest",
@@ -177,6 +180,7 @@ def test_grabs_and_orders_go_to_their_nodes(java, make_node, directory):
             program.kill()
 
 
+@pytest.mark.long
 def test_typed_calls_and_events_over_tls(java, start_node, directory):
     cert, key = certificate(directory, "node")
     node = start_node(
@@ -184,11 +188,13 @@ def test_typed_calls_and_events_over_tls(java, start_node, directory):
     run(*java, "WithNode", node.ready["resp"], cert)
 
 
+@pytest.mark.long
 def test_a_failing_slow_or_stopping_consumer_holds_up_no_other_event(java, start_node):
     node = start_node(env={"DOWNPOUR_RESP_USERS": "shop:s-secret:operator,ship:e-secret:events"})
     run(*java, "Consumers", node.ready["resp"])
 
 
+@pytest.mark.long
 def test_nothing_is_lost_or_doubled_when_a_node_is_killed(java, make_node, directory):
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
     victim = cluster.nodes["n1"]

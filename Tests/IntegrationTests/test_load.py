@@ -150,6 +150,7 @@ def test_who_may_not_is_told_so(start_node, scenario):
         assert ("set DOWNPOUR_RESP_USER" in result.stderr) == (status == 77)
 
 
+@pytest.mark.long
 def test_a_run_has_no_events_unless_it_asks(start_node, directory):
     node = start_node("--extra-events", "rain.claimed,gift.sent,chat.sent", env=SIGNED)
     show = write(directory, SALE, seconds=2)
@@ -183,6 +184,7 @@ def test_a_run_has_no_events_unless_it_asks(start_node, directory):
     eventually(lambda: stored() >= {"order.reserved", "room.opened", "room.closed"})
 
 
+@pytest.mark.long
 def test_a_later_group_gets_no_win_of_a_run_from_mariadb(start_node, scenario, maria):
     node = start_node(env={"DOWNPOUR_STORE_URL": maria.url})
     assert load([node], scenario(), "--users", "100").returncode == 0

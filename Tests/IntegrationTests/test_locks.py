@@ -107,6 +107,7 @@ def test_a_wait_that_runs_out_is_busy_and_leaves_the_queue(shared, resp, name):
     assert resp.mapping("LOCK.INFO", name) == FREE
 
 
+@pytest.mark.long
 def test_waiters_at_any_node_are_served_in_order(trio, name, wait_in_line):
     owner, token = "ann", acquire(trio[0], name, "ann")
     waiters = []

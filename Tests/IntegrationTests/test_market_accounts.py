@@ -26,6 +26,7 @@ def test_the_edge_accepts_the_markets_token(market):
         assert len(edge.call("RAIN.CLAIMS", "welcome", user.id)) == 1
 
 
+@pytest.mark.long
 def test_a_key_that_ends_in_a_line_break_is_the_same_key_for_the_edge(directory):
     variables = {"DOWNPOUR_TOKEN_KEY": TOKEN_KEY + "\n"}
     node = Node(directory / "node", env=variables).start()
@@ -211,6 +212,7 @@ def test_only_operators_set_roles_and_tags(market):
     assert market.command("operator", "nobody@example.com").returncode == 1
 
 
+@pytest.mark.long
 def test_copies_share_the_limits_on_signing_in(marketplace):
     copies = [marketplace.start(sign_in_rate=15, behind_proxy="true") for _ in range(2)]
     email = copies[0].user(verified=False).email
@@ -232,6 +234,7 @@ def test_copies_share_the_limits_on_signing_in(marketplace):
     assert statuses[:15] == [401] * 15 and 429 in statuses
 
 
+@pytest.mark.long
 def test_passwords_are_hashed_at_full_cost_and_sessions_expire(marketplace):
     market = marketplace.start(
         password_cost=None, database_url=f"sqlite:{marketplace.directory}/market.sqlite"
@@ -250,6 +253,7 @@ def test_passwords_are_hashed_at_full_cost_and_sessions_expire(marketplace):
     assert market.stop() == 0
 
 
+@pytest.mark.long
 def test_a_job_is_shown_while_it_fails_and_is_done_when_the_edge_is_back(marketplace):
     node = marketplace.node
     market = marketplace.start()

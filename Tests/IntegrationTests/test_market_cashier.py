@@ -80,6 +80,7 @@ def retry_refund(market, order):
     edge(market, "PAYMENT.DECIDE", case, "retry", "checked")
 
 
+@pytest.mark.long
 def test_one_payment_buys_two_orders_and_each_is_refunded_alone(market):
     sellers = [market.user(seller=True) for _ in range(2)]
     cars = [market.publish(seller) for seller in sellers]

@@ -214,6 +214,7 @@ def test_the_page_answers_without_the_edge_and_the_comments(marketplace):
         )
 
 
+@pytest.mark.long
 def test_copies_share_redis_and_work_without_it(marketplace):
     redis = Redis(
         marketplace.directory / "redis", free_ports(72)[-1], ["--appendfsync", "always"], "hunter2"
@@ -260,6 +261,7 @@ def test_copies_share_redis_and_work_without_it(marketplace):
         redis.kill()
 
 
+@pytest.mark.long
 def test_wrong_settings_stop_the_start(copies):
     market = copies[0]
     for name, value in [

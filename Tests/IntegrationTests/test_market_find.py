@@ -95,6 +95,7 @@ def test_goods(shop, query, expected):
     assert [shop.names[one] for one in ids(shop, "products", **query)] == expected.split()
 
 
+@pytest.mark.long
 def test_only_what_is_public_is_found(place):
     market = place.start()
     host, applicant = new_host(market, "茶农小林"), market.user(seller=True, name="茶农老王")
@@ -130,6 +131,7 @@ def test_only_what_is_public_is_found(place):
     eventually(lambda: entries(market) == [0, 0, 0])
 
 
+@pytest.mark.long
 def test_a_rebuild_reads_all_kinds(place):
     market = place.start()
     host = new_host(market, "小林")

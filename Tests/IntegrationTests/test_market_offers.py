@@ -73,6 +73,7 @@ def test_a_wrong_setting_stops_the_start(market, tmp_path, setting, value):
     )
 
 
+@pytest.mark.long
 def test_two_copies_swap_once_a_week(marketplace):
     market, other = marketplace.start(), marketplace.start()
     seller = market.user(seller=True)
@@ -107,6 +108,7 @@ def test_two_copies_swap_once_a_week(marketplace):
     assert swaps(market) == [(monday(3), 1), (monday(2), 3)]
 
 
+@pytest.mark.long
 def test_an_outage_of_several_mondays_ends_in_one_swap(marketplace):
     market = marketplace.start()
     seller = market.user(seller=True)

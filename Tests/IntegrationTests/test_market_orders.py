@@ -124,6 +124,7 @@ def test_from_the_deposit_to_the_handover(marketplace, request):
     )
 
 
+@pytest.mark.long
 def test_each_party_may_do_only_its_part(market):
     sale, stranger = Sale(market), market.user()
     assert sale.seller.problem("POST", path(sale.order, "payment")) == (403, None)
@@ -173,6 +174,7 @@ def test_two_copies_sell_no_more_than_there_is(market, copies):
     assert stock(market, car) == (0, 3, 0)
 
 
+@pytest.mark.long
 def test_racing_payments_pay_once_and_completion_or_cancellation_wins(market, copies):
     fund(market, "platform:coupons", 10 * DISCOUNT)
     for _ in range(3):
@@ -195,6 +197,7 @@ def test_racing_payments_pay_once_and_completion_or_cancellation_wins(market, co
             assert money(market, sale.wallet) == (0, 0)
 
 
+@pytest.mark.long
 def test_changes_made_on_the_edge_reach_the_order(market, tables):
     cancelled, unfunded, refunded = Sale(market), Sale(market), Sale(market).pay()
     voided, recorded = (Sale(market).with_hold(tables).pay() for _ in range(2))
@@ -260,6 +263,7 @@ def test_a_hold_that_arrives_after_insufficient_is_not_left_behind(market, table
     sale.check_undone()
 
 
+@pytest.mark.long
 def test_orders_end_when_their_time_is_over(marketplace, request):
     patient, hasty = marketplace.start(), marketplace.start(pay_seconds=1)
     unpaid = Sale(patient)

@@ -226,6 +226,7 @@ def test_an_order_is_not_paid_while_an_edit_is_in_review(market):
     assert money(market, f"user:{buyer.id}") == (DEPOSIT, 0)
 
 
+@pytest.mark.long
 def test_operators_cannot_take_the_deposit_of_their_own_order(marketplace):
     market = marketplace.start()
     seller = market.user(seller=True)
@@ -297,6 +298,7 @@ def test_a_refund_goes_back_to_the_top_up_of_its_order(market, refund, sent_back
     eventually(lambda: money(market, f"user:{buyer.id}") == ((refund or DEPOSIT) - sent_back, 0))
 
 
+@pytest.mark.long
 def test_a_refund_goes_back_to_a_top_up_whose_event_is_late(marketplace):
     marketplace.node.stop()
     providers = {"demo": {"format": "demo", "url": "http://127.0.0.1"}}

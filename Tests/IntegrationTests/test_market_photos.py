@@ -52,6 +52,7 @@ def test_other_formats_are_converted_and_not_enlarged(market, suffix):
     assert "128x96" in properties(fetch(market, photo).body)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("sides, large, small", [
     ((750, 8_000), "750x8000", "480x480"),
     ((1_200, 6_000), "800x4000", "480x480"),
@@ -99,6 +100,7 @@ def check_life_of_photos(market):
     eventually(lambda: fetch(market, used, size="small").status == 404)
 
 
+@pytest.mark.long
 def test_used_photos_stay_and_others_are_removed(marketplace):
     folder = marketplace.directory / "pictures"
     check_life_of_photos(marketplace.start(photos_url=f"file:{folder}"))
@@ -133,6 +135,7 @@ def bucket():
         server.shutdown()
 
 
+@pytest.mark.long
 def test_a_bucket_that_rejects_a_write_stops_the_start_and_an_outage_does_not(marketplace, bucket):
     bucket.statuses = {"PUT": 403}
     assert launch(marketplace, bucket.url).process.wait(60) == 78
@@ -141,6 +144,7 @@ def test_a_bucket_that_rejects_a_write_stops_the_start_and_an_outage_does_not(ma
     launch(marketplace, bucket.url).wait_until_ready()
 
 
+@pytest.mark.long
 def test_the_start_names_the_right_that_tells_a_missing_photo_from_an_outage(marketplace, bucket):
     bucket.statuses = {"GET": 403}
     assert "s3:ListBucket" in marketplace.start(photos_url=bucket.url).log_tail()

@@ -181,6 +181,7 @@ def test_names_are_found_as_people_type_them(place):
             assert found(market, q=text) == [ids[title]], text
 
 
+@pytest.mark.long
 def test_everyday_names_of_kinds_find_their_tags(place):
     market = place.start()
     market.add_names("tags", "柴油")
@@ -228,6 +229,7 @@ def test_filters_sorting_and_paging(catalogue, query, expected):
     assert catalogue(**query) == expected.split()
 
 
+@pytest.mark.long
 def test_search_follows_new_aliases_and_offers(place):
     market, other = place.start(), place.start()
     listing = market.publish()["id"]
@@ -294,6 +296,7 @@ def test_bad_requests(catalogue):
     assert user.problem("POST", "/v1/search/index/rebuild")[0] == 403
 
 
+@pytest.mark.long
 def test_two_copies_follow_racing_changes(place):
     first, second = place.start(), place.start()
     seller, operator = first.user(seller=True), first.operator
@@ -317,6 +320,7 @@ def test_two_copies_follow_racing_changes(place):
     eventually(lambda: indexed(second) == 3)
 
 
+@pytest.mark.long
 def test_rebuild_keeps_answering_and_keeps_changes(place):
     market = place.start()
     seller = market.user(seller=True)
@@ -415,6 +419,7 @@ def test_copies_on_mysql_keep_their_own_files(marketplace):
     eventually(lambda: found(second) == [late] and indexed(second) == 1)
 
 
+@pytest.mark.long
 def test_index_file_of_another_format_is_filled_again(marketplace):
     path = marketplace.directory / "index.sqlite"
     market = marketplace.start(search_url=f"sqlite:{path}")
@@ -427,6 +432,7 @@ def test_index_file_of_another_format_is_filled_again(marketplace):
     eventually(lambda: found(market, q="宝马") == [listing])
 
 
+@pytest.mark.long
 def test_wrong_settings_stop_the_start(marketplace):
     other = marketplace.directory / "other.sqlite"
     with closing(sqlite3.connect(other)) as database:

@@ -110,6 +110,7 @@ def test_a_client_that_reads_late_gets_every_reply(start_node):
         sender.join()
 
 
+@pytest.mark.long
 def test_a_pipeline_over_tls_pauses_and_goes_on(start_node, directory):
     cert, key = certificate(directory, "node")
     node = start_node("--tls-cert", cert, "--tls-key", key)

@@ -45,6 +45,7 @@ def test_a_pool_name_never_becomes_a_label_by_the_thousand(shared, resp, name):
     assert after < before + 60_000
 
 
+@pytest.mark.long
 def test_openapi_names_the_routes(shared):
     response = shared.request("GET", "/openapi.yaml", listener="admin")
     assert response.status == 200
@@ -187,6 +188,7 @@ def test_pools_from_a_file(shared, resp, name, directory):
     assert refused.returncode == 65 and "colour" in refused.stderr and "2" in refused.stderr
 
 
+@pytest.mark.long
 def test_a_file_of_pools_is_checked_whole_before_anything_is_created(shared, resp, name, directory):
     path = directory / "pools.yaml"
 
@@ -221,6 +223,7 @@ def test_a_file_of_pools_is_checked_whole_before_anything_is_created(shared, res
         resp.call(f"RAIN.INFO {name}-3")
 
 
+@pytest.mark.long
 def test_exit_codes(directory):
     assert downpour("--version").returncode == 0
     assert "demo" in downpour("--help").stdout
@@ -243,6 +246,7 @@ def test_exit_codes(directory):
         assert result.stderr.strip()
 
 
+@pytest.mark.long
 def test_options_come_from_flag_environment_and_file(directory):
     """In this order of precedence; a file with an unknown key is refused."""
     base = ["node", "--check-config", "--data", directory / "x"]
@@ -437,6 +441,7 @@ def test_the_demo_of_two_nodes_goes_on_with_one():
     assert demo("--nodes", 2)["crash"]["node"] == "demo-2"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("number", "options", "stage"), [
     (signal.SIGTERM, ["--rate", "50000"], "users are coming"), (signal.SIGINT, [], "measuring")])
 def test_a_demo_that_is_asked_to_end_leaves_nothing_behind(number, options, stage):

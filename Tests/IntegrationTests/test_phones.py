@@ -133,10 +133,12 @@ def test_the_examples_are_short_and_the_same_in_chinese():
         assert chinese == re.sub(texts, "", example(language, place=place))
 
 
+@pytest.mark.long
 def test_the_rules_that_depend_on_time(app):
     play(app, [], "timing")
 
 
+@pytest.mark.long
 def test_the_way_back_from_a_lost_zone(app):
     play(app, [], "spares")
 
@@ -182,6 +184,7 @@ def site(app):
         server.shutdown()
 
 
+@pytest.mark.long
 def test_the_manuals_page_wins_once_through_a_kill(app, site, directory, make_node, browser):
     nodes = list(start_cluster(directory, make_node, DOWNPOUR_CORS_ORIGINS=site).nodes.values())
     write_example(app / "index.html", nodes[0])
@@ -205,6 +208,7 @@ def test_the_manuals_page_wins_once_through_a_kill(app, site, directory, make_no
     tab.close()
 
 
+@pytest.mark.long
 def test_a_node_that_stands_in_for_a_dead_one_is_not_listed_first(directory, make_node):
     nodes = start_cluster(directory, make_node).nodes
     eventually(lambda: all(map(is_as_planned, nodes.values())))

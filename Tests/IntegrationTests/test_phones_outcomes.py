@@ -49,6 +49,7 @@ def test_a_helper_is_short_and_says_where_it_has_not_run(name):
     assert text.count("\n") <= 400 and "has not run on a device" in text
 
 
+@pytest.mark.long
 def test_messages_and_outages_in_simulated_time(app):
     play(app, [], "outbox")
 
@@ -71,12 +72,14 @@ def test_a_deadline_over_http(start_node):
     assert again["replayed"] and (again["outcome"], again["packet"]) == ("granted", won["packet"])
 
 
+@pytest.mark.long
 def test_three_clients_give_the_same_outcomes_for_one_table_of_faults(
         app, drivers, directory, make_node):
     nodes = list(settled_cluster(directory, make_node).nodes.values())
     play(app, nodes, "faults", APPS=drivers)
 
 
+@pytest.mark.long
 def test_the_helpers_when_the_clock_is_set_or_the_phone_sleeps(app, drivers, start_node, tmp_path):
     library = tmp_path / "clocks.so"
     subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, DRIVERS / "clocks.c"], check=True)

@@ -106,6 +106,7 @@ def test_the_mirror_follows_and_comes_back(server, node):
     assert f"downpour:rain:r: granted_fen: expected {won}" in tampered.stdout
 
 
+@pytest.mark.long
 def test_a_consumer_gets_every_event_and_dead_letters_are_replayed(server, node, consume):
     with node.resp() as resp:
         resp.call("STOCK.CREATE", "s", "UNITS", 50, "PRICE", 100)

@@ -153,6 +153,7 @@ def test_a_stream_that_is_turned_on_gets_the_stored_events(server, start_node):
     consume(server.client, 500)
 
 
+@pytest.mark.long
 def test_missing_tables_are_no_failure_of_redis(directory, request, server, start_node):
     maria = MariaDB(directory / "maria", free_ports(1)[0])
     request.addfinalizer(maria.kill)

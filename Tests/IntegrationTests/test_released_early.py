@@ -204,10 +204,12 @@ def test_an_early_backup_restores(unpack, make_node, fixture):
     check_backup(unpack(fixture)[0], make_node, None)
 
 
+@pytest.mark.long
 def test_a_backup_of_0_1_0_from_mariadb_restores(maria, unpack, make_node):  # noqa: F811
     check_backup(unpack(MARIADB)[0], make_node, maria)
 
 
+@pytest.mark.long
 def test_the_store_and_arbiter_of_0_1_0_in_mariadb_go_on(maria, unpack):  # noqa: F811
     site, recorded = unpack(MARIADB)
     maria.restore((site.directory / "dump.sql").read_bytes())

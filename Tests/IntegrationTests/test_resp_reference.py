@@ -135,6 +135,7 @@ def test_an_existing_pool_is_named_with_the_value_that_differs(resp, name):
         resp.call(f"RAIN.CREATE {name} AMOUNT 100 COUNT 5")
 
 
+@pytest.mark.long
 def test_each_error_of_a_long_pipeline_names_its_own_rain(trio, room):
     rains = [f"{room}-{number // 2}" for number in range(6000)]
     with trio[0].resp() as connection:

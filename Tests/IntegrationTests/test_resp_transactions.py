@@ -126,6 +126,7 @@ def test_roles_and_rates_apply_to_queued_commands(start_node):
         assert pipeline(web, "MULTI", "RAIN.GRAB r 1", "DISCARD") == ["OK", "QUEUED", "OK"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("queued", [False, True], ids=["pipeline", "transaction"])
 def test_commands_take_effect_in_order_on_a_cluster(trio, room, queued):
     for turn in range(12):

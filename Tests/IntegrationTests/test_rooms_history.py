@@ -164,6 +164,7 @@ def test_sqlite_has_the_views_and_the_audit_finds_each_damaged_row(start_node, d
                        for one in found), (table, found)
 
 
+@pytest.mark.long
 def test_mariadb_has_the_views_and_is_audited(maria, start_node, join):
     node = start_node(env={**rooms.UNLIMITED, "DOWNPOUR_STORE_URL": maria.url})
 

@@ -222,6 +222,7 @@ def test_users_who_look_alike_have_their_own_inboxes(trio, join, room):
     assert [one["from"] for one in bob.await_inbox(4)] == users[1:]
 
 
+@pytest.mark.long
 def test_inboxes_survive_a_failover_and_a_restart(directory, make_node, join):
     cluster = start_cluster(directory, make_node)
     nodes = list(cluster.nodes.values())

@@ -120,6 +120,7 @@ def test_a_position_that_cannot_be_recovered_is_reported(trio, join, room):
     assert bob.recovered(room, reply, 200) == offsets[-200:]
 
 
+@pytest.mark.long
 def test_chat_is_sampled_alike_everywhere_and_a_sender_sees_its_own(quiet, join, room):
     senders = [join(node, f"{room}-s{n}", room) for n, node in enumerate(quiet)]
     watchers = [join(node, f"{room}-w{n}", room, protobuf=n == 1) for n, node in enumerate(quiet)]

@@ -106,6 +106,7 @@ def test_the_list_needs_a_token_unless_guests_are_admitted(start_node, options, 
     assert signed.json() == {"cursor": "0", "rooms": [], "now": ANY}
 
 
+@pytest.mark.long
 def test_a_list_that_has_not_changed_is_served_from_memory(start_node):
     node = start_node("--cores", 1, env=rooms.SIGNED)
     command(node, "ROOM.OPEN hall HOST ann")

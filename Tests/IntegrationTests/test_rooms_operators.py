@@ -166,6 +166,7 @@ def test_the_admin_api(trio, join, room):
     assert viewer.unsubscribe_codes(room) == [2000]
 
 
+@pytest.mark.long
 def test_the_command_line(trio, join, room):
     user = f"auth0|{room}/安"
     viewer = join(trio[0], user, room)

@@ -34,6 +34,7 @@ def test_the_oldest_silent_connection_gives_way(trio, join, make_app, room):
     assert [one.rpc("wallet.info")["balance"] for one in [alive, *others, newest]] == [0] * 8
 
 
+@pytest.mark.long
 def test_a_large_recovery_comes_in_pieces(solo, join, room):
     epoch = join(solo, room, room).subscribed["epoch"]
     retried(solo, [["ROOM.PUBLISH", room, "-", json.dumps("x" * 3750)]] * 100)

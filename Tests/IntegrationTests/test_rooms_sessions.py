@@ -60,6 +60,7 @@ def test_a_refresh_cannot_change_the_user(solo, join, room):
     assert viewer.close_code() == 3500
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fields", [{}, {"data": {"user": "42"}}], ids=["nothing", "user-in-data"])
 def test_a_node_with_a_key_and_no_guests_wants_a_token(trio, open_viewer, fields):
     viewer = open_viewer(trio[0])

@@ -170,6 +170,7 @@ def test_a_payment_that_was_made_during_an_outage_still_buys(start_node):
     assert command(node, "ORDER.PAY", order, "p") == ["paid"]
 
 
+@pytest.mark.long
 def test_events_account_for_every_unit_of_a_sale(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
     first, second, third = cluster.nodes.values()

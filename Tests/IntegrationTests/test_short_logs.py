@@ -190,6 +190,7 @@ def test_a_node_whose_store_is_ahead_grants_nothing(single, fault):
     single.assert_recovers()
 
 
+@pytest.mark.long
 def test_a_store_that_returns_stops_the_shards_that_it_contradicts(single, directory):
     node = single.node
     replace(node.data, single.older)
@@ -222,6 +223,7 @@ def test_a_damaged_identity_names_its_remedy(single):
     assert "after a lost disk" in single.node.log()
 
 
+@pytest.mark.long
 def test_an_answer_accepts_only_the_loss_that_was_shown(single):
     node = single.node
 
@@ -254,6 +256,7 @@ def flip_a_bit(node):
     return path
 
 
+@pytest.mark.long
 def test_a_damaged_journal_names_its_remedy(single):
     path = flip_a_bit(single.node)
     assert single.node.launch().wait() == 65
@@ -305,6 +308,7 @@ def three(directory, make_node):
     return Three(directory, make_node)
 
 
+@pytest.mark.long
 def test_an_empty_directory_never_wins_and_the_disk_heals_it(three, directory):
     three.leave_n1_alone()
     disk = three.n1.data.rename(directory / "disk")
@@ -327,6 +331,7 @@ def test_an_empty_directory_never_wins_and_the_disk_heals_it(three, directory):
     eventually(lambda: recover(three.n3, "--dry-run").returncode == 0)
 
 
+@pytest.mark.long
 def test_an_accepted_loss_keeps_what_the_store_has(three):
     three.leave_n1_alone()
     replace(three.n1.data, None)
@@ -385,6 +390,7 @@ def test_a_disk_that_is_lost_in_a_blackout_is_reported(three):
     assert insist(three.n1.resp(), "RAIN.GRAB", "rain", 9000)[0] == "granted"
 
 
+@pytest.mark.long
 def test_a_damaged_replica_is_set_aside_and_copied_again(three):
     wait_stored(three.store, claims=100, payments=60)
     three.n1.kill()
@@ -396,6 +402,7 @@ def test_a_damaged_replica_is_set_aside_and_copied_again(three):
     eventually(lambda: recover(three.n3, "--dry-run").returncode == 0)
 
 
+@pytest.mark.long
 def test_pools_that_the_store_never_saw_can_be_closed_and_grant_nothing_twice(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, shards=16, arbiter="store").start()
     cluster.wait_settled()

@@ -61,6 +61,7 @@ def test_a_trap_can_be_had_as_json(trapping, directory):
     assert document["seed"] == seed and document["failure"].startswith("trap (crash)")
 
 
+@pytest.mark.long
 def test_a_trap_shrinks_to_a_trap(bundle):
     result = trap("shrink", bundle)
     assert result.returncode == 0, result.stdout + result.stderr
@@ -145,6 +146,7 @@ def test_the_product_has_no_mutants():
     assert files and not [path for path in files if "mutant" in path.read_text().lower()]
 
 
+@pytest.mark.long
 def test_an_edit_of_a_mutant_that_no_longer_applies_is_reported(directory):
     copy = directory / "copy"
     subprocess.run([Path(ROOT) / "simulator/mutants/patch", copy], check=True)

@@ -96,6 +96,7 @@ def test_a_record_that_is_too_large_becomes_a_dead_letter(start_node, kafka):
     assert "large" in [record.key for record in kafka.wait_for(11)]
 
 
+@pytest.mark.long
 def test_bad_settings_and_a_missing_library_are_explained(directory):
     def check(**env):
         return downpour("node", "--check-config", "--kafka-brokers", "127.0.0.1:9092", env=env)

@@ -65,6 +65,7 @@ def test_an_entry_that_is_issued_again_after_a_restore_has_another_id(
     assert len(set(headers(receiver, "t"))) == 2
 
 
+@pytest.mark.long
 def test_an_earlier_event_keeps_its_id(directory, make_node, receiver):
     receiver.reply = lambda event: 422 if event["subject"] == "new" else 204
     hook = {"DOWNPOUR_WEBHOOKS": receiver.env["DOWNPOUR_WEBHOOKS"] + " events=timer.*"}

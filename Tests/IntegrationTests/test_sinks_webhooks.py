@@ -204,6 +204,7 @@ def count_rows(node, table):
         return store.execute(f"SELECT COUNT(*) FROM {table}").fetchone()[0]
 
 
+@pytest.mark.long
 def test_a_new_sink_starts_with_the_next_event_in_a_store_of_schema_13(start_node, receiver):
     node = start_node()
     fire(node, "old")
@@ -244,6 +245,7 @@ def test_a_new_sink_starts_with_the_next_event_in_a_store_of_schema_13(start_nod
     eventually(lambda: receiver.accepted() == ["new", "new", "old"])
 
 
+@pytest.mark.long
 def test_bad_settings_are_explained_without_their_secrets(directory):
     def check(webhooks, *options, **env):
         return downpour("node", "--check-config", "--data", directory, *options,

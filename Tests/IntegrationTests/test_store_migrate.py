@@ -44,6 +44,7 @@ def test_a_store_that_is_not_there_is_not_made(directory):
     assert not (directory / "store.sqlite").exists()
 
 
+@pytest.mark.long
 @needs_mariadb
 def test_the_printed_sql_does_what_the_command_does_in_mariadb(maria):
     load_mariadb(maria, "dp", 14)
@@ -76,6 +77,7 @@ def grant(maria, user, *views):
     return names
 
 
+@pytest.mark.long
 @needs_mariadb
 def test_the_printed_grants_are_enough_and_reach_no_secret(maria, directory):
     migrate(maria.url)
@@ -96,6 +98,7 @@ def test_the_printed_grants_are_enough_and_reach_no_secret(maria, directory):
     assert result.returncode == 1 and "missing: 2030Z/gifts" in result.stdout, result.stderr
 
 
+@pytest.mark.long
 @needs_mariadb
 def test_writers_go_on_while_a_migration_waits_for_a_report(maria):
     def waits():

@@ -170,6 +170,7 @@ def test_needrestart_leaves_our_units_alone():
     assert said.split() == [f"{unit}=0" for unit in ours] and len(ours) == 3
 
 
+@pytest.mark.long
 @needs_root
 def test_install_sets_deleted_files_aside_and_lets_the_shop_read_certificates(directory):
     tls, live, etc = make_certificates(directory), directory / "live", directory / "etc/downpour"

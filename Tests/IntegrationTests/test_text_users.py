@@ -242,6 +242,7 @@ def test_what_is_not_a_user_gets_a_clear_error(shared, user):
         assert (response.status, response.json()["detail"]) == (400, rule)
 
 
+@pytest.mark.long
 def test_any_node_serves_a_text_user_without_an_arbiter(directory, make_node):
     cluster = Cluster(directory, make_node).start()
     connection = cluster.nodes["n1"].resp()

@@ -124,6 +124,7 @@ def test_a_cron_timer_fires_until_it_is_cancelled_and_the_store_follows(shared, 
     wait_for(row, [], "the removal of the row")
 
 
+@pytest.mark.long
 def test_the_list_has_every_timer_of_the_cluster_once(trio, name):
     names = sorted(f"{name}-{number}" for number in range(150))
     command(trio[0], "TIMER.INFO", name)

@@ -208,6 +208,7 @@ def catch_a_packet(tab):
     tab.locator(".packet:not(.caught)").last.dispatch_event("pointerdown")
 
 
+@pytest.mark.long
 def test_two_tabs_share_chat_counts_and_likes_and_markup_stays_text(demo, open_tab):
     first, second = open_tab(demo), open_tab(demo)
     assert user_of(first) != user_of(second)
@@ -227,6 +228,7 @@ def test_two_tabs_share_chat_counts_and_likes_and_markup_stays_text(demo, open_t
     expect(first.locator("#members")).to_have_text("1")
 
 
+@pytest.mark.long
 def test_a_tapped_packet_shows_the_amount_that_the_node_granted(demo, open_tab):
     tab = open_tab(demo)
     expect(tab.locator("#countdown")).to_be_visible()
@@ -280,6 +282,7 @@ def language_of(tab):
     return tab.evaluate("document.documentElement.lang")[:2]
 
 
+@pytest.mark.long
 @in_both_languages(("It goes to your wallet", "自动存入钱包"), ("Great", "开心收下"),
                    ("Too late, sold out", "手慢了，红包抢完了"), ("Sold out", "红包已抢完"))
 def test_a_rain_has_a_title_stops_at_the_limit_and_ends_with_a_card(demo, open_tab, words):
@@ -324,6 +327,7 @@ def test_a_rain_has_a_title_stops_at_the_limit_and_ends_with_a_card(demo, open_t
     expect(watcher.locator("#result")).to_be_hidden()
 
 
+@pytest.mark.long
 @in_both_languages(("The organiser pays it separately", "由主办方另行发放"),
                    ("1 packet · It has ended", "1 个红包 · 活动已结束"))
 def test_a_rain_without_a_wallet_promises_none_and_ends_when_it_closes(demo, open_tab, words):
@@ -425,6 +429,7 @@ def test_a_chinese_browser_sees_no_english_in_the_whole_show(open_tab):
         expect(tab.locator("#chat .own")).to_contain_text("My thumbs are ready")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("open_tab", ["zh-CN"], indirect=True)
 def test_a_lucky_bag_counts_down_and_names_its_winner(demo, open_tab):
     tabs = [open_tab(demo, "?room=bag") for _ in range(2)]
@@ -477,6 +482,7 @@ def test_a_bags_named_prize_goes_to_the_one_entrant_who_is_not_banned(demo, open
     expect(tab.locator("#bag-winners b")).to_have_text("cup")
 
 
+@pytest.mark.long
 def test_without_storage_an_open_rain_comes_before_the_next_and_its_prize_is_named(demo, open_tab):
     show_rain(demo, "two", "present", "AMOUNT 0 COUNT 2 TIERS 2x0=cup")
     show_rain(demo, "two", "coming", "AMOUNT 888 COUNT 1 OPENS +1h")
@@ -489,6 +495,7 @@ def test_without_storage_an_open_rain_comes_before_the_next_and_its_prize_is_nam
     expect(tab.locator("#next-rain")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_bag_that_is_closed_before_its_draw_says_so(demo, open_tab):
     tab = open_tab(demo, "?room=called-off")
     show_rain(demo, "called-off", "never", "AMOUNT 888 COUNT 1 DRAW 600")
@@ -513,6 +520,7 @@ def test_a_rain_in_waves_takes_one_entry_in_each(demo, open_tab):
     expect(tab.locator(".packet")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_sale_by_draw_gives_its_winner_a_reservation(demo, open_tab):
     tab = open_tab(demo)
     tab.get_by_role("button", name="Products").tap()
@@ -525,6 +533,7 @@ def test_a_sale_by_draw_gives_its_winner_a_reservation(demo, open_tab):
     assert (order["state"], order["user"]) == ("reserved", user_of(tab))
 
 
+@pytest.mark.long
 def test_the_host_shields_the_viewers(demo, open_tab):
     tab = open_tab(demo, "?room=shielded&moderator")
     tab.locator("#open-slow").tap()
@@ -537,6 +546,7 @@ def test_the_host_shields_the_viewers(demo, open_tab):
     expect(tab.locator("#shield")).to_be_checked()
 
 
+@pytest.mark.long
 def test_gifts_are_paid_once_shown_as_text_and_ranked(demo, open_tab):
     markup = "<img src=x onerror=alert(1)>"
     giver, reader = open_tab(demo, "?room=tea-house"), open_tab(demo, "?room=tea-house")
@@ -575,6 +585,7 @@ def test_a_red_packet_moves_money_from_one_visitor_to_another(demo, open_tab):
     assert demo.admin(f"/v1/wallets/user:{user_of(reader)}")["balance"] == PLAY_MONEY_FEN + fen
 
 
+@pytest.mark.long
 def test_a_reservation_holds_a_unit_until_it_is_cancelled(demo, open_tab):
     tab = open_tab(demo)
     tab.get_by_role("button", name="Reserve").tap()
@@ -590,6 +601,7 @@ def test_a_reservation_holds_a_unit_until_it_is_cancelled(demo, open_tab):
     assert demo.admin(path)["state"] == "cancelled"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("open_tab", ["zh-CN"], indirect=True)
 def test_in_chinese_a_late_viewer_sees_names_and_the_pin_and_pays_for_a_product(demo, open_tab):
     moderator = open_tab(demo, "?moderator")
@@ -672,6 +684,7 @@ def test_more_taps_neither_shorten_a_wait_nor_spend_more(demo, open_tab):
     assert [at for at, _ in overload.of("room.like") if at < shed_at + 2] == []
 
 
+@pytest.mark.long
 def test_a_shed_grab_is_sent_again_with_its_key(demo, open_tab):
     overload = Overload()
     # In a room of its own, where no other rain falls.
@@ -724,6 +737,7 @@ def test_shed_chat_keeps_its_text_and_delays_no_grab(demo, open_tab, notice):
     assert len(overload.of("publish")) == len(overload.of("wallet.info")) == 1
 
 
+@pytest.mark.long
 def test_the_balance_is_read_only_when_it_may_have_changed(demo, open_tab):
     overload = Overload()
     tab = open_tab(demo, "?room=thrifty", overload)
@@ -818,6 +832,7 @@ def test_the_page_stays_in_a_quiet_room_and_leaves_a_frozen_node(open_tab):
         expect_status(tab, "live")
 
 
+@pytest.mark.long
 def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, open_tab):
     tab, witness = open_tab(demo), open_tab(demo)
     demo.publish("before", "Event before the break")
@@ -841,6 +856,7 @@ def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, op
     )
 
 
+@pytest.mark.long
 def test_a_page_that_has_recovered_reads_only_the_chat_again(demo, open_tab):
     tab, sent = open_tab(demo, "?room=return"), []
     expect(tab.locator("#members")).to_have_text("1")
@@ -856,6 +872,7 @@ def test_a_page_that_has_recovered_reads_only_the_chat_again(demo, open_tab):
     assert not any("presence_stats" in one for one in commands)
 
 
+@pytest.mark.long
 def test_a_follower_is_told_of_a_new_room_and_finds_its_recent_chat(demo, open_tab):
     title = "<img src=x onerror=alert(1)> Encore"
     early = open_tab(demo, "?room=encore")
@@ -908,6 +925,7 @@ def test_a_direct_message_is_shown_once_acknowledged_and_kept(demo, open_tab):
     eventually(history_has_it, 60, "the message in the history")
 
 
+@pytest.mark.long
 def test_a_moderator_deletes_slows_mutes_and_bans(demo, open_tab):
     viewer, moderator = open_tab(demo, "?room=strict"), open_tab(demo, "?room=strict&moderator")
     expect(viewer.locator("#open-slow")).to_be_hidden()

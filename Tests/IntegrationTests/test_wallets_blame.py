@@ -113,6 +113,7 @@ def test_one_stall_of_the_provider_opens_no_case(start_node):
         assert count(node, "case.opened") == 0
 
 
+@pytest.mark.long
 def test_the_probe_names_the_node_that_is_refused(directory, make_node):
     with providers.WeChatPay() as wechat, providers.Alipay() as alipay:
         cluster = Cluster(directory, make_node, cores=1, env=providers.settings(wechat, alipay))
@@ -167,6 +168,7 @@ def test_a_phone_number_without_a_name_is_explained(till, alipay, name, monkeypa
     assert payout["state"] == "failed" and "needs NAME" in payout["reason"]
 
 
+@pytest.mark.long
 def test_an_erased_users_payout_does_not_stand_for_a_new_one(start_node):
     with providers.Alipay() as alipay:
         node = start_node(env=providers.settings(alipay))

@@ -245,6 +245,7 @@ def test_a_phone_pays_only_for_itself(till, name):
     assert 429 in [post(name, f"more{turn}").status for turn in range(30)]
 
 
+@pytest.mark.long
 def test_older_data_finds_its_payments_and_sends_nothing_twice(start_node, directory):
     with providers.WeChatPay() as wechat, providers.Alipay() as alipay:
         node = start_node(env=providers.settings(wechat, alipay))

@@ -40,6 +40,7 @@ def buy(nodes, _shop, name):
     return run
 
 
+@pytest.mark.long
 def test_new_orders_live_all_lives(directory, make_node):
     with Provider() as wechat:
         cluster = Cluster(directory, make_node, cores=1, shards=8, replicas=2,
@@ -63,6 +64,7 @@ def test_a_priced_order_reports_what_was_paid_and_refunded(nodes, buy, paying):
     assert (info["charged"], info["refunded"]) == (10500, 5000)
 
 
+@pytest.mark.long
 def test_the_team_owes_only_what_downpour_does_not_move(nodes, buy, name):
     node = nodes[0]
     own = buy("").order
