@@ -11,6 +11,7 @@ enum WalletSubject: Equatable {
     case sku(String)
     case hold(String)
     case room(String)
+    case trade(String)
 
     /// The subject that a command names in its first argument; nil if it names none.
     init?(_ call: DomainCall) {
@@ -18,6 +19,7 @@ enum WalletSubject: Equatable {
         guard words.count > 1 else { return nil }
         switch words[0] {
         case "wallet.capture", "wallet.void": self = .hold(words[1])
+        case "payment.check", "payment.info": self = .trade(words[1])
         case let name where name.hasPrefix("ORDER."): self = .order(words[1])
         case let name where name.hasPrefix("RAIN."): self = .rain(words[1])
         case let name where name.hasPrefix("STOCK."): self = .sku(words[1])
@@ -50,6 +52,7 @@ enum WalletSubject: Equatable {
                     .map { $0.text("state") == "held" ? 1 : 2 } ?? 0
             }
             return steps > 0
+        case .trade(let id): return isInLostRecord(Array(id.utf8))
         case .room(let name):
             return isInLostRecord(Array(name.utf8))
                 || isInLostRecord(of: GiftNote.domain, Array(name.utf8))
