@@ -302,6 +302,7 @@ def history(ask: Asker) -> None:
     ask("stockReplace", id="typo~", units=4)
     ask("GROUP.SET", name="listed~", wins=1)
     ask("getSearchGroups", until=has("groups"))
+    ask("getSearchOrders", note="nothing~")
     ask("getSearchWallets", until=has("wallets"))
     ask("getSearchPayments", id="p1~", until=has("payments"))
     ask("getTotals", **today(), until=has("complete"))

@@ -11,11 +11,12 @@ import Wallets
 /// entries have the SKU's price.
 struct OrderEventsOracle {
     private let store: StoredWallets
+    private let lost: LossLedger
     /// The `fen` of each order's events, unless it is 0.
     private var amounts: [String: [EventType: [Fen]]] = [:]
 
-    init(_ history: NodeHistory, _ store: StoredWallets, defect: WalletDefect?) {
-        self.store = store
+    init(_ history: NodeHistory, _ store: StoredWallets, lost: LossLedger, defect: WalletDefect?) {
+        (self.store, self.lost) = (store, lost)
         let maker = EventMaker(nil)
         // No amount that is compared comes from the facts.
         let facts = OrderFacts(sku: "sku", user: "user", quantity: 1, refundedFen: 0, cart: nil)
@@ -49,7 +50,13 @@ struct OrderEventsOracle {
     func problem(ofSKUs skus: [String]) -> String? {
         store.fold.orders.lazy.filter { order in
             order.order.hasOwnBooks && skus.contains { store.fold.name(order.pool).hasPrefix($0) }
-        }.compactMap { problem(of: $0.order.text) }.first
+        }.filter { !isLostPurchase($0) }.compactMap { problem(of: $0.order.text) }.first
+    }
+
+    /// A loss may have taken a purchase's postings from its buyer's shard. `WalletOracle` judges those.
+    private func isLostPurchase(_ order: EdgeLedger.OrderRecord) -> Bool {
+        store.fold.name(order.pool).hasPrefix(WalletWorkload.skuPrefix)
+            && WalletSubject.order(order.order.text).isDamaged(by: lost)
     }
 
     private func problem(of order: String) -> String? {

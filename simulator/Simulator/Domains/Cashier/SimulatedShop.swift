@@ -18,7 +18,7 @@ final class SimulatedShop {
     static let (sku, briefSKU) = ("priced-sku", "priced-brief")
     private static let briefSeconds: UInt64 = 8
     private static let buyer = "shopper"
-    private static let (wallet, payee, fees) = (
+    static let (wallet, payee, fees) = (
         "user:shopper", "merchant:priced", "platform:priced"
     )
     private static let (priceFen, feePoints): (Fen, Fen) = (200, 700)

@@ -56,7 +56,8 @@ final class SimulatedStaff {
         shop.refunds.oracle.problem(in: store, isFinal: true)
             ?? ProviderOracle(provider, store).finalProblem
             ?? OrderEventsOracle(
-                driver.world.histories[0], store, defect: driver.world.walletDefect
+                driver.world.histories[0], store, lost: driver.world.lost,
+                defect: driver.world.walletDefect
             ).problem(ofSKUs: [
                 SimulatedShop.sku, SimulatedShop.briefSKU, SimulatedFees.sku,
                 WalletWorkload.skuPrefix,
@@ -98,11 +99,24 @@ final class SimulatedStaff {
             driver.call(["payment.decide", id, "dismiss", "checked"]) { _ in }
         // The platform bears the loss, so the clients' own wallets stay as they expect.
         case .lost: driver.call(["payment.decide", id, "dismiss", "checked"]) { _ in }
+        // The client of a payment that a loss has taken has given up, so staff take its money.
+        case .suspense where isOfLostPayment(item):
+            driver.call(["payment.settle", trade, SimulatedShop.wallet]) { _ in }
         // The client that has caused one of these knows what is right, and closes it.
         case .suspense, .paused, .unassigned: break
         case .overdue, .unknownPayment, .noWallet, .maybeRecorded, .conflict, .bill, nil:
             clients.fail("nothing in this run explains the case \(item)")
         }
+    }
+
+    private func isOfLostPayment(_ item: Value) -> Bool {
+        let store = StoredWallets(driver.world.nodes[0].store)
+        let receipt = store.trades.first { $0.text("id") == item["trade"].text }
+        // The provider names a transaction after its payment, with one letter before it.
+        guard let payment = receipt?.text("transaction_id").dropFirst(), !payment.isEmpty else {
+            return false
+        }
+        return WalletSubject.trade(String(payment)).isDamaged(by: driver.world.lost)
     }
 
     /// Looks a refund or payout up at the provider, and records the result.
