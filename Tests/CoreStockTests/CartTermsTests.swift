@@ -214,7 +214,7 @@ extension CartTests {
         let shop = try shop(group: "slices 4")
         let skus = (0..<20).map { "s\($0)" }
         for sku in skus { try shop.say("STOCK.CREATE \(sku) UNITS 4 LIMIT 4 PRICE 1 GROUP g") }
-        // Each SKU needs a recall, of which no slice on the other core hears for now.
+        // Each SKU needs a recall, which no slice on the other core receives for now.
         var recalled: Set<PoolKey> = []
         shop.node.loses = { frame, _ in
             guard case .recall(let recall) = frame else { return false }
