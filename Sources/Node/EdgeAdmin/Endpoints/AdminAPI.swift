@@ -20,6 +20,8 @@ package enum AdminAPI {
     package static let cluster = Endpoint<Never, ClusterReply>(
         "GET", "/v1/cluster", "The nodes of the cluster as this one sees them.",
         query: [.optional("probe", .boolean, "First probe the arbiter.")])
+    package static let verdict = Endpoint<Never, Verdict>(
+        "GET", "/v1/verdict", "The problems of the whole cluster, the worst first.")
     package static let shards = Endpoint<Never, ShardHolders>(
         "GET", "/v1/shards", "The nodes that hold each shard, the primary first.")
     package static let providers = Endpoint<Never, ProviderProbes>(

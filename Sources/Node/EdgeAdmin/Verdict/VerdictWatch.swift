@@ -23,7 +23,7 @@ actor VerdictWatch {
     init(_ runner: NodeRunner) { self.runner = runner }
 
     nonisolated func add(to routes: AdminRoutes) {
-        routes.get("/v1/verdict", "The problems of the whole cluster, the worst first.") { _, _ in
+        routes.serve(AdminAPI.verdict) { _, _ in
             AdminDeadline.allow(waitMs: Self.verdictTimeoutMs + Self.statusTimeoutMs)
             return try await self.job(isOwn: false).value
         }
