@@ -387,6 +387,7 @@ if !coreOnly {
 // The command line: a module for each job, under a thin executable.
 targets += layer(
     "Sources/downpour",
+    core: [module("Rollout")],
     others: [
         module(
             "CLIShared", at: "Shared", uses: "Audit", "ChildNodes", "EdgeAdmin", "EdgeJournal",
@@ -402,7 +403,7 @@ targets += layer(
             "ArgumentParser"),
         module(
             "CLITopology", at: "Topology", uses: "CLIShared", "EdgeAdmin", "EdgeCluster",
-            "EdgeMemory", "EdgeReconciler", "EdgeTypes", "Quantities", "StrictYAML",
+            "EdgeMemory", "EdgeReconciler", "EdgeTypes", "Quantities", "Rollout", "StrictYAML",
             "TopologyFiles", "ArgumentParser"),
         module(
             "CLIPools", at: "Pools", uses: "CLIShared", "EdgeAdmin", "EdgeCluster", "EdgeCore",
