@@ -422,8 +422,12 @@ targets += layer(
             "CLIInit", at: "Init", uses: "CLISettings", "CLIShared", "CLITopology", "Arbiters",
             "Authentication", "EdgeCluster", "EdgeReconciler", "EdgeServer", "EdgeStores",
             "EdgeTypes", "EdgeWire", "HTTPCalls", "TextFiles", "NodeRuntime", "Pages", "RedisStore",
-            "RedisSync", "StoreDumps", "StrictYAML", "TopologyFiles",
+            "RedisSync", "Rollout", "StoreDumps", "StrictYAML", "TopologyFiles",
             "ArgumentParser", exclude: ["Examples"]),
+        module(
+            "CLIInstall", at: "Install", uses: "CLICluster", "CLIInit", "CLISettings", "CLIShared",
+            "CLIStore", "CLITopology", "EdgeAdmin", "EdgeCluster", "EdgeServer", "EdgeTypes",
+            "Pages", "Rollout", "StrictYAML", "TopologyFiles", "ArgumentParser"),
         module(
             "CLILoad", at: "Load", uses: "CLIPools", "CLISettings", "CLIShared", "CLITopology",
             "Authentication", "CLoad", "COpenSSL", "CapacitySimulator", "EdgeAdmin", "EdgeMemory",
@@ -455,6 +459,7 @@ targets += layer(
             "ArgumentParser", "Histogram"),
         program(
             "downpour", at: "Main", uses: "CLICluster", "CLIDeclared", "CLIDemo", "CLIInit",
+            "CLIInstall",
             "CLILoad", "CLISettings", "CLIShared", "CLISimulate", "CLIStore", "CLITopology",
             "COpenSSL", "ChildNodes", "Market", "EdgeTypes", "Supervision", "ArgumentParser",
             "Logging"),

@@ -33,9 +33,13 @@ final class MySQLLoader: RowsSink {
         part.tables(.mysql) + [part.mysqlSchema.ledger]
     }
 
-    func requireEmpty() throws {
-        let present = try connection.texts(
+    private func presentTables() throws -> [String] {
+        try connection.texts(
             "SELECT table_name FROM information_schema.tables WHERE table_schema = database()")
+    }
+
+    func requireEmpty() throws {
+        let present = try presentTables()
         let loaded = keepsStore ? [.arbiter] : StorePart.allCases
         let own = loaded.flatMap { Self.tables($0) + $0.views(.mysql) }
         guard let taken = own.first(where: { present.contains($0) }) else { return }
@@ -46,14 +50,40 @@ final class MySQLLoader: RowsSink {
         )
     }
 
-    func load(_ file: String, backup: Int64, nodes: [String]) throws {
-        // Held until the connection closes. A second restore must not remove this one's tables,
-        // nor wait for hours if this one's machine is gone.
+    /// Held until the connection closes. A second restore must not remove this one's tables, nor
+    /// wait for hours if this one's machine is gone.
+    private func lock(waitSeconds: Int) throws {
         try connection.run("SET SESSION wait_timeout = 120")
-        let lock = "SELECT get_lock(concat('downpour.', left(database(), 36), '.restore'), 0)"
-        guard try connection.texts(lock) == ["1"] else {
+        let name = "concat('downpour.', left(database(), 36), '.restore')"
+        guard try connection.texts("SELECT get_lock(\(name), \(waitSeconds))") == ["1"] else {
             throw StoreError.locked("another restore into \(address) is running")
         }
+    }
+
+    /// See `StoreRestore.resume`.
+    func resume(backup: Int64, node: String) throws -> Bool {
+        // The server may still work on the last statement of the load that was killed.
+        try lock(waitSeconds: 60)
+        let present = try presentTables()
+        func hasRows(_ table: String, where condition: String = "TRUE") throws -> Bool {
+            try present.contains(table)
+                && !connection.texts("SELECT 1 FROM `\(table)` WHERE \(condition) LIMIT 1").isEmpty
+        }
+        let ledger = StorePart.store.mysqlSchema.ledger
+        if try present.contains("cursors") && !hasRows(ledger, where: "number = \(Self.unfinished)")
+        {
+            let mark = try RestoreMarks(connection: connection).mark(of: node)
+            if mark?.backup == backup, mark?.hasStarted == false { return true }
+            // Nodes have used it, so it is not the load's.
+            if try !keepsStore && hasRows("watermarks") { return false }
+        }
+        parts = keepsStore ? [.arbiter] : StorePart.allCases
+        removeTables()
+        return false
+    }
+
+    func load(_ file: String, backup: Int64, nodes: [String]) throws {
+        try lock(waitSeconds: 0)
         try requireEmpty()
         do {
             try RowsReader.read(file, into: self)

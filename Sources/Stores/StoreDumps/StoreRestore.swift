@@ -66,6 +66,18 @@ public enum StoreRestore {
         }
     }
 
+    /// Removes what a killed load has left in a database, so that the load can be repeated. The
+    /// caller must have found this very database empty before that load.
+    ///
+    /// - Parameter isSeparate: true for a `SeparateStore`, of which only the arbiter was loaded.
+    /// - Returns: true, with nothing removed, if the load was complete.
+    public static func resume(_ store: StoreURL, backup: Int64, node: String, isSeparate: Bool)
+        throws -> Bool
+    {
+        guard case .mysql(let address) = store else { return false }
+        return try MySQLLoader(address, keepsStore: isSeparate).resume(backup: backup, node: node)
+    }
+
     /// Loads the rows of either engine into a new SQLite file that the audit can read.
     public static func loadForAudit(file: String, path: String) throws {
         try SQLiteLoader(path, withArbiter: false).load(file, backup: 0, nodes: [])

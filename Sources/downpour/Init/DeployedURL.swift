@@ -4,7 +4,7 @@ import Foundation
 import TextFiles
 
 /// The URL of a deployment's database, Redis or etcd, with copies of the certificates and keys that it names.
-struct DeployedURL {
+package struct DeployedURL {
     enum Server: String {
         case store, redis, etcd
 
@@ -65,6 +65,12 @@ struct DeployedURL {
         }
     }
 
+    /// A path as the value of a URL's parameter.
+    package static func encoded(_ path: String) -> String {
+        let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "/._-"))
+        return path.addingPercentEncoding(withAllowedCharacters: plain) ?? path
+    }
+
     /// The URL for a machine that has the copies in this folder.
     func text(withFilesIn folder: String) -> String {
         let urls = server == .etcd ? given.components(separatedBy: ",") : [given]
@@ -73,8 +79,7 @@ struct DeployedURL {
     }
 
     private func moveFiles(of url: String, to folder: String) -> String {
-        let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "/._-"))
-        let base = folder.addingPercentEncoding(withAllowedCharacters: plain) ?? folder
+        let base = Self.encoded(folder)
         return url.components(separatedBy: "&").map { part in
             let paths = [part, part.removingPercentEncoding ?? part]
             guard let equals = part.lastIndex(of: "="),

@@ -4,13 +4,11 @@ import CLITopology
 import EdgeCluster
 import Foundation
 import Pages
+import Rollout
 import TopologyFiles
 
 /// A new cluster on real machines: its files, and the commands that install them.
 struct Deployment {
-    /// Where the script `install` puts a node's files.
-    private static let nodeFolder = "/etc/downpour"
-
     /// By host.
     private let cores: [Int]
     private let regions: [String]
@@ -72,8 +70,8 @@ struct Deployment {
 
     /// - Parameter folder: the absolute path at which they will be.
     func files(in folder: String) throws -> [NewFile] {
-        var settings = paths(in: Self.nodeFolder)
-        settings["DOWNPOUR_CLUSTER_CERT"] = Self.nodeFolder + "/tls/node.pem"
+        var settings = paths(in: InstalledSettings.folder)
+        settings["DOWNPOUR_CLUSTER_CERT"] = InstalledSettings.folder + "/tls/node.pem"
         settings["DOWNPOUR_EXTERNAL_WALLETS"] = "external:bank,external:ad-budgets"
         if !balancers.isEmpty {
             settings["DOWNPOUR_TRUSTED_PROXIES"] = balancers.joined(separator: ",")
@@ -83,6 +81,7 @@ struct Deployment {
             NewFile("topology.yaml", topologyText),
             NewFile("operator.env", operatorSettings(in: folder), mode: 0o600),
             NewFile("install", EmbeddedFile.example("install.sh"), mode: 0o755),
+            NewFile("machines.yaml", machines),
             NewFile("authority/aliases", aliases),
         ]
         files += StarterFiles.common(settings: settings, cores: cores, regions: regions)
@@ -95,22 +94,38 @@ struct Deployment {
             "# Further names and addresses for every node's certificate, one a line: those of",
             "# balancers that pass connections on to the nodes' RESP or admin ports.",
         ]
-        return (lines + balancers.filter { !$0.contains("/") }).map { $0 + "\n" }.joined()
+        return (lines + nginxHosts).map { $0 + "\n" }.joined()
     }
 
-    /// Has the folder's script `install` make the authority and the hosts' certificates.
+    private var nginxHosts: [String] { balancers.filter { !$0.contains("/") } }
+
+    /// The balancers are divided among the regions in their order, if that leaves none over.
+    private var machines: String {
+        let names = source.topology.regions.map(\.name).sorted {
+            regions.firstIndex(of: $0) ?? 0 < regions.firstIndex(of: $1) ?? 0
+        }
+        let isDivided = names.count > 1 && nginxHosts.count % names.count == 0
+        let rows = nginxHosts.enumerated().map { index, host in
+            let region = names[index * names.count / nginxHosts.count]
+            return "\n  - {host: \"\(host)\"\(isDivided ? ", region: \"\(region)\"" : "")}"
+        }
+        return """
+            # `install` logs in as this user: root, or one who may use sudo without a password.
+            user: root
+            # The machines whose /etc/nginx/nginx.conf it replaces. One with a `region` gets only that
+            # region's nodes. Leave out balancers that run no nginx.
+            nginx:\(rows.isEmpty ? " []" : rows.joined())
+            # The most viewers from one nginx to one port of a node.
+            viewers-per-node: \(TopologyExport.usualViewersPerNode)
+
+            """
+    }
+
+    /// Makes the authority and the hosts' certificates.
     ///
     /// - Returns: false if that failed, after the script has said why.
     func makeCertificates(in folder: URL) -> Bool {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/bin/sh")
-        process.arguments =
-            [folder.appendingPathComponent("install").path, "certificates"]
-            + source.addresses.map(\.host)
-        process.standardOutput = FileHandle.nullDevice
-        guard (try? process.run()) != nil else { return false }
-        process.waitUntilExit()
-        return process.terminationStatus == 0
+        (try? Certificates.issue(in: folder.path, hosts: source.addresses.map(\.host))) != nil
     }
 
     /// The settings that may name files.
@@ -121,15 +136,22 @@ struct Deployment {
         return settings
     }
 
+    /// It repeats no secret, so it stays right when secrets.env changes.
     private func operatorSettings(in folder: String) -> String {
-        let onNodes = paths(in: Self.nodeFolder)
-        let own = paths(in: folder).filter { onNodes[$0.key] != $0.value }
+        let files = ["ADMIN_ACCOUNTS_FILE": "/accounts.txt", "CLUSTER_CA": "/tls/cluster-ca.pem"]
+            .map { "DOWNPOUR_\($0.key)=\(StarterFiles.quoted(folder + $0.value))" }.sorted()
+        let move = "s|=\(InstalledSettings.folder)/|=\(DeployedURL.encoded(folder))/|g"
+        let moved = [DeployedURL.Server.store, .redis, .etcd].map(\.variable).map {
+            "[ -z \"${\($0):-}\" ] || \($0)=$(printf %s \"$\($0)\" | sed '\(move)')"
+        }
         return """
             # Load this into a shell to run commands against the cluster: secrets.env, with the paths
-            # of this folder.
+            # of this folder. Load it again after a secret has changed.
             set -a
             . \(StarterFiles.quoted(folder + "/secrets.env"))
-            \(own.map { "\($0.key)=\(StarterFiles.quoted($0.value))" }.sorted().joined(separator: "\n"))
+            \((files + moved).joined(separator: "\n"))
+            # `downpour load` logs in as the first operator.
+            DOWNPOUR_RESP_USER=$(printf %s "${DOWNPOUR_RESP_USERS:-}" | tr , '\\n' | sed -n 's/:operator$//p' | sed -n 1p)
             set +a
             unset DOWNPOUR_CLUSTER_CERT
 
@@ -138,28 +160,15 @@ struct Deployment {
 
     /// The files of the balancers and of Prometheus.
     private func frontFiles() throws -> [NewFile] {
-        let nodes = source.addresses.map(TopologyExport.Node.init)
-        let routes = try TopologyExport.Placement(new: source.topology).routes(to: nodes)
-        func export(_ nodes: [TopologyExport.Node]) -> TopologyExport {
-            TopologyExport(
-                cluster: source.topology.cluster, nodes: nodes, routes: routes,
-                zones: TopologyExport.zones(of: source.topology))
-        }
-        let nginx = export(isOffline ? nodes : TopologyExport.resolved(nodes))
-        let lists = [
-            ("nginx/", nginx.nginxFiles(viewersPerNode: TopologyExport.usualViewersPerNode)),
-            ("haproxy/", export(nodes).haproxyFiles),
-            ("prometheus/", export(nodes).prometheusFiles),
-        ]
+        let lists = try FolderLists.texts(
+            source, nil, viewersPerNode: TopologyExport.usualViewersPerNode, resolves: !isOffline)
         let configurations = [
             NewFile("nginx/nginx.conf", EmbeddedFile.example("nginx.conf")),
             NewFile("haproxy/haproxy.cfg", EmbeddedFile.example("haproxy.cfg")),
             NewFile("prometheus/prometheus.yaml", EmbeddedFile.example("prometheus.yaml")),
             NewFile("prometheus/alerts.yaml", EmbeddedFile.example("alerts.yaml")),
         ]
-        let exported = lists.flatMap { folder, files in
-            files.map { NewFile(folder + $0.name, $0.text) }
-        }
+        let exported = lists.map { NewFile($0.key, $0.value) }
         return (configurations + exported).sorted { $0.path < $1.path }
     }
 
@@ -170,13 +179,10 @@ struct Deployment {
         }
         let admin =
             "--admin " + StarterFiles.place(source.addresses[0].host, source.addresses[0].admin)
-        var lines = [path("install") + " nodes"]
-        for balancer in balancers where !balancer.contains("/") {
-            lines.append("\(path("install")) nginx=root@\(balancer) edge.pem edge.key")
-        }
-        return lines + [
-            ". " + path("operator.env"), "until downpour cluster status \(admin); do sleep 1; done",
-            StarterFiles.trialRain(cores: cores, regions: regions) + " " + admin,
+        let copy = nginxHosts.isEmpty ? [] : ["cp edge.pem edge.key " + path("nginx/")]
+        return copy + [
+            path("install") + " --yes", ". " + path("operator.env"),
+            "downpour cluster status " + admin, StarterFiles.trialRain(cores: cores) + " " + admin,
         ]
     }
 }

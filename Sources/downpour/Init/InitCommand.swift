@@ -20,7 +20,7 @@ package struct InitCommand: ParsableCommand {
 
             With --hosts, it first checks the hosts, the database, Redis and etcd. It also writes the \
             files of nginx, HAProxy and Prometheus, a private certificate authority, for which it \
-            needs openssl, and a script that installs nodes and nginx over SSH. If a check fails or one of the files exists, it writes none.
+            needs openssl, and the command `install`, which makes the machines match the folder over SSH. If a check fails or one of the files exists, it writes none.
             """)
 
     @Argument(help: "The directory to write to; it is created if needed.") var directory = "."

@@ -38,7 +38,11 @@ struct NewFile {
         for file in files {
             let url = folder.appendingPathComponent(file.path)
             unlink(url.path)
-            if file.path.contains("/") { rmdir(url.deletingLastPathComponent().path) }
+            var parent = url
+            for _ in file.path.filter({ $0 == "/" }) {
+                parent.deleteLastPathComponent()
+                rmdir(parent.path)
+            }
         }
     }
 

@@ -3,9 +3,10 @@ import EdgeServer
 import EdgeTypes
 import Foundation
 import Pages
+import Rollout
 
 /// The texts of the files that `downpour init` writes.
-enum StarterFiles {
+package enum StarterFiles {
     /// Each node takes the first four of this many ports.
     static let portsPerNode = 10
 
@@ -120,11 +121,12 @@ enum StarterFiles {
         max(20, cores.reduce(0, +) / 10)
     }
 
-    /// The command that creates a rain to try a cluster with. Its wins count for nothing.
-    static func trialRain(cores: [Int], regions: [String]) -> String {
+    /// The command that creates a rain to try a cluster with. Its wins count for nothing, and it
+    /// takes tokens without a region.
+    static func trialRain(cores: [Int]) -> String {
         let count = thousandsOfPackets(cores: cores) * 1_000
         return "downpour rain create \(LoadTestID.prefix)trial --amount \(count * 10) "
-            + "--count \(count) --closes +1h" + (Set(regions).count > 1 ? " --regions all" : "")
+            + "--count \(count) --closes +1h"
     }
 
     /// secrets.env.example with new random secrets, for both a shell and systemd's `EnvironmentFile`.
@@ -136,7 +138,8 @@ enum StarterFiles {
             values["DOWNPOUR_" + name] = randomHex(bytes: 32)
         }
         let account = "operator:" + randomHex(bytes: 16)
-        values["DOWNPOUR_RESP_USER"] = account
+        // A deployment has operator.env for this, and a cluster on one machine has no other file.
+        if settings["DOWNPOUR_CLUSTER_CERT"] == nil { values["DOWNPOUR_RESP_USER"] = account }
         values["DOWNPOUR_RESP_USERS"] =
             "app:\(randomHex(bytes: 16)):app,pay:\(randomHex(bytes: 16)):pay,\(account):operator"
         let example = String(decoding: EmbeddedFile.example("secrets.env.example"), as: UTF8.self)
@@ -151,7 +154,7 @@ enum StarterFiles {
     /// It has no account yet, since each person chooses a password.
     private static let accounts = """
         # The staff's accounts, one a line. Each person runs a command like these, which asks for a
-        # password. Then send the nodes SIGHUP.
+        # password. Then run `install`, or send the nodes SIGHUP.
         #
         #   downpour account lin --roles campaigns --wallets platform:promotions --refunds platform:orders --limit ¥2000 >> accounts.txt
         #   downpour account fay --roles finance --limit ¥20000 >> accounts.txt
@@ -211,15 +214,10 @@ enum StarterFiles {
         quoted(host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)")
     }
 
-    /// A word as both a shell and systemd read it back.
-    static func quoted(_ word: String) -> String {
-        let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "/._-:,@"))
-        if word.unicodeScalars.allSatisfy(plain.contains) { return word }
-        return "'" + word.replacingOccurrences(of: "'", with: #"'"'"'"#) + "'"
-    }
+    static func quoted(_ word: String) -> String { EnvironmentFile.quoted(word) }
 
     /// - Precondition: at most 32 bytes.
-    private static func randomHex(bytes count: Int) -> String {
+    package static func randomHex(bytes count: Int) -> String {
         PoolSeed.bytes(PoolSeed.random()).prefix(count).map { String(format: "%02x", $0) }.joined()
     }
 }

@@ -3,6 +3,7 @@ import CLICluster
 import CLIDeclared
 import CLIDemo
 import CLIInit
+import CLIInstall
 import CLILoad
 import CLISettings
 import CLIShared
@@ -28,7 +29,7 @@ struct Downpour: AsyncParsableCommand {
                 name: "Starter",
                 subcommands: [
                     DemoCommand.self, InitCommand.self, NodeCommand.self, MarketCommand.self,
-                    TokenCommand.self, AccountCommand.self,
+                    InstallCommand.self, TokenCommand.self, AccountCommand.self,
                 ]),
             CommandGroup(
                 name: "Application",

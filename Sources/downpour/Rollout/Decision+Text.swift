@@ -9,7 +9,8 @@ extension Step: CustomStringConvertible {
         case .retire(let node, let host): "stop \(node) on \(host) for good, and keep its data"
         case .applyTopology: "apply the topology"
         case .renewLists(let hosts):
-            "renew the lists of nodes" + (hosts.isEmpty ? "" : ", and reload nginx on \(hosts.listed)")
+            "renew the lists of nodes"
+                + (hosts.isEmpty ? "" : ", and reload nginx on \(hosts.listed)")
         case .rotate(let stage): stage.text
         case .finishUpgrade: "finish the upgrade, after which only a backup leads back"
         case .restoreStore: "restore the database"

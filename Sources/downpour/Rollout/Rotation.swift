@@ -21,7 +21,8 @@ package enum Rotation: String, CaseIterable, Sendable {
         case .tokenKey: return [.tokenKey, .end]
         case .certificates: return [.certificates, .end]
         case .authority:
-            return hasNextAuthority ? [.useAuthority, .dropAuthority, .end] : [.addAuthority, .end]
+            return hasNextAuthority
+                ? [.useAuthority, .dropAuthority, .end] : [.addAuthority, .end]
         }
     }
 }

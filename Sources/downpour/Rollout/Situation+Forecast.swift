@@ -67,7 +67,8 @@ extension Situation {
         machines.removeAll { !$0.isWanted && $0.replies && $0.process == .changing }
         change { if $0.process == .changing { $0.process = .running } }
         var calm =
-            cluster ?? ClusterState(running: [], replicas: 2, protocolVersion: upgrade.newestProtocol)
+            cluster
+            ?? ClusterState(running: [], replicas: 2, protocolVersion: upgrade.newestProtocol)
         if cluster == nil { calm.isApplied = false }
         calm.running.formUnion(machines.filter { $0.process == .running }.map(\.node))
         if calm.moves != .paused { calm.moves = .settled }

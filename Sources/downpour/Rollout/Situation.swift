@@ -91,5 +91,7 @@ package struct Restore: Equatable, Sendable {
     package var hasStore: Bool
 
     /// - Parameter hasStore: true once the store is restored, or if there is none to restore.
-    package init(nodes: [String], hasStore: Bool) { (self.nodes, self.hasStore) = (nodes, hasStore) }
+    package init(nodes: [String], hasStore: Bool) {
+        (self.nodes, self.hasStore) = (nodes, hasStore)
+    }
 }

@@ -2,6 +2,7 @@ import Foundation
 import Glibc
 import Logging
 import Supervision
+import Synchronization
 
 /// Where words go: results to stdout, everything else to stderr.
 package enum Console {
@@ -13,6 +14,13 @@ package enum Console {
     package static func note(_ text: String, as level: Logger.Level? = nil) {
         let plain = text.map { $0 == "\r" ? #"\r"# : String($0) }.joined()
         write((level.map { SystemLog.marked(plain, as: $0) } ?? plain) + "\n", to: 2)
+    }
+
+    private static let noted = Mutex<Set<String>>([])
+
+    /// For a warning from work that a command repeats.
+    package static func noteOnce(_ text: String) {
+        if noted.withLock({ $0.insert(text).inserted }) { note(text) }
     }
 
     package static var isTerminal: Bool { isatty(2) == 1 }

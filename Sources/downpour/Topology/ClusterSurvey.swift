@@ -9,6 +9,8 @@ package struct ClusterSurvey {
     /// The node that has replied.
     package let client: AdminClient
     package private(set) var state: ClusterState
+    /// The admin APIs of the running nodes.
+    package let admins: [String]
     /// By name: the host of each running node.
     package private(set) var hosts: [String: String] = [:]
     /// What applying the file would change, and what would still be left to do after that.
@@ -46,6 +48,7 @@ package struct ClusterSurvey {
         else { return nil }
         self.client = client
         let running = reply.nodes.filter { $0.state == "alive" }
+        self.admins = running.map(\.admin)
         state = ClusterState(
             running: Set(running.map(\.name)), replicas: reply.replicas,
             protocolVersion: reply.protocol)

@@ -26,7 +26,7 @@ extension TopologyCommand {
         @Option(help: "Apply only the plan with this hash, from `topology plan --admin`.")
         var expect: String?
         @Option(help: "How many shards of a node may move at the same time: 1 to 1024.")
-        var shardsAtOnce = 8
+        var shardsAtOnce = RunningCluster.usualShardsAtOnce
         @Option(help: "The most bytes a second that each event loop copies, such as 50M.")
         var rate: ByteCount?
         @Option(help: "Seconds to wait for nodes of the file that have not joined yet: 0 to 3600.")
@@ -76,22 +76,13 @@ extension TopologyCommand {
             try confirm(
                 difference.removals,
                 dropsCopies: cluster.wanted.contains { $0.count > topology.replicas })
-            let names = plan.target.nodes
-            let isHeaded = try cluster.isHeaded(to: topology)
-            let members =
-                isHeaded
-                ? cluster.wanted
-                : plan.target.owners.map { owner in
-                    ([owner.primary] + owner.backups).map { names[$0] }
-                }
-            var decision = TopologyDecision(version: cluster.version, members: members)
-            decision.nodes = topology.regions.flatMap(\.nodes).map(\.name)
-            (decision.shardsAtOnce, decision.file) = (shardsAtOnce, source.storedText)
+            var decision = try cluster.decision(for: source, plan)
+            decision.shardsAtOnce = shardsAtOnce
             decision.bytesPerSecond = rate.map { Int64(clamping: $0.bytes) }
             if ignoreFreeze { decision.ignoreFreeze = true }
             let answer = try await options.client.require(AdminAPI.applyTopology, decision)
             let decided = try RunningCluster(options.client, answer)
-            try await requireMovable(Set(topology.regions.flatMap(\.nodes).map(\.name)))
+            try await cluster.requireMovable(to: topology)
             for export in exports {
                 for path in try await export.writeFiles() { Console.note("wrote \(path)") }
             }
@@ -132,15 +123,6 @@ extension TopologyCommand {
                 }
                 try await Task.sleep(for: .milliseconds(100))
             }
-        }
-
-        /// A shard moves only while a node that holds it runs.
-        private func requireMovable(_ staying: Set<String>) async throws {
-            let stranded = try await options.client.cluster().stranded
-            guard let advice = stranded.advice, !staying.isSuperset(of: stranded.nodes)
-            else { return }
-            Console.note("downpour topology: the plan is stored, but \(advice)")
-            throw Exit.failed
         }
 
         /// Shows progress until all shards are where they should be.

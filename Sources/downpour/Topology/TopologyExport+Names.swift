@@ -12,7 +12,7 @@ extension TopologyExport {
         var addresses: [String: String] = [:]
         for name in names { addresses[name] = address(of: name) }
         if addresses.isEmpty, nodes.allSatisfy({ names.contains($0.host) }) {
-            Console.note(
+            Console.noteOnce(
                 "warning: no node's host resolves here, so nginx gets their names, and starts only "
                     + "while all of them resolve; export on the balancer's machine to avoid that")
             return nodes
@@ -24,7 +24,7 @@ extension TopologyExport {
                 addresses[node.host] ?? "0.0.0.0", addresses[node.host] == nil
             )
             if node.isDown {
-                Console.note(
+                Console.noteOnce(
                     "warning: \(listed.host) does not resolve, so nginx will not use \(node.name); "
                         + "export again when it does")
             }

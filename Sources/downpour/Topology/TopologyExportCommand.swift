@@ -58,17 +58,18 @@ extension TopologyCommand {
         /// Returns the files' paths.
         func writeFiles() async throws -> [String] {
             let source = try await source()
-            var nodes = try listedNodes(of: source)
-            var routes: [TopologyExport.Routes] = []
-            if program != .prometheus {
-                let placement = try await placement(of: source.topology)
-                nodes = nodes.map(placement.fitted)
-                if program == .nginx { nodes = TopologyExport.resolved(nodes) }
-                routes = placement.routes(to: nodes)
+            let listed = try listedNodes(of: source)
+            let placement = program == .prometheus ? nil : try await placement(of: source.topology)
+            let nodes = listed.map { placement?.fitted($0) ?? $0 }
+            for (wanted, node) in zip(listed, nodes)
+            where node.loopPorts.isEmpty && !wanted.loopPorts.isEmpty {
+                Console.note(
+                    "\(node.name) does not run with the file's cores and loop-ports, so only its "
+                        + "http port is used; restart it with the file, and export again")
             }
             let export = TopologyExport(
-                cluster: source.topology.cluster, nodes: nodes, routes: routes,
-                zones: TopologyExport.zones(of: source.topology))
+                source.topology, nodes: program == .nginx ? TopologyExport.resolved(nodes) : nodes,
+                placement)
             switch program {
             case .nginx:
                 if viewersPerNode == TopologyExport.usualViewersPerNode {
@@ -143,6 +144,13 @@ extension TopologyCommand {
 }
 
 extension TopologyExport {
+    /// - Parameter placement: nil for Prometheus, which needs no routes.
+    init(_ topology: Topology, nodes: [Node], _ placement: Placement?) {
+        self.init(
+            cluster: topology.cluster, nodes: nodes, routes: placement?.routes(to: nodes) ?? [],
+            zones: Self.zones(of: topology))
+    }
+
     package static func zones(of topology: Topology) -> [String: [String]] {
         var zones: [String: [String]] = [:]
         for region in topology.regions {

@@ -36,19 +36,8 @@ extension TopologyExport {
             let reply = try await client.require(AdminAPI.topology)
             let cluster = try RunningCluster(client, reply)
             try cluster.compare(with: topology, isStrict: false)
-            let known = try reply.read().nodes.map {
-                (name: $0.name, region: $0.region)
-            }
-            var numbers: [String: UInt16] = [:]
-            for (number, node) in known.enumerated() { numbers[node.name] = UInt16(number) }
+            try self.init(topology, reply.read(), await TopologyDocument(client))
             let listed = Set(topology.regions.flatMap(\.nodes).map(\.name))
-            for (shard, names) in cluster.wanted.enumerated() {
-                guard let primary = names.first, numbers[primary] != nil else {
-                    Console.note(
-                        "downpour topology: shard \(shard) has no known node yet; try again later")
-                    throw Exit.tryLater
-                }
-            }
             let unlisted = Set(cluster.wanted.compactMap(\.first)).subtracting(listed).sorted()
             if !unlisted.isEmpty {
                 Console.note(
@@ -56,10 +45,22 @@ extension TopologyExport {
                         + "file lacks, so their users take a hop; export again after `topology apply`"
                 )
             }
-            nodes = known
-            members = cluster.wanted.map { names in names.compactMap { numbers[$0] } }
+        }
+
+        init(_ topology: Topology, _ reply: TopologyReply, _ document: TopologyDocument?) throws {
+            nodes = reply.nodes.map { (name: $0.name, region: $0.region) }
+            var numbers: [String: UInt16] = [:]
+            for (number, node) in nodes.enumerated() { numbers[node.name] = UInt16(number) }
+            members = try reply.shards.enumerated().map { shard, row in
+                guard let primary = row.wanted.first, numbers[primary] != nil else {
+                    Console.note(
+                        "downpour topology: shard \(shard) has no known node yet; try again later")
+                    throw Exit.tryLater
+                }
+                return row.wanted.compactMap { numbers[$0] }
+            }
             for node in topology.regions.flatMap(\.nodes) { loops[node.name] = node.cores }
-            for node in try await TopologyDocument(client)?.nodes ?? [] {
+            for node in document?.nodes ?? [] {
                 guard let count = node.running["cores"].flatMap({ Int($0) }), count > 0 else {
                     continue
                 }
@@ -78,9 +79,6 @@ extension TopologyExport {
             if count > listed.loopPorts.count
                 || firstLoopPorts[node.name] ?? "\(first)" != "\(first)"
             {
-                Console.note(
-                    "\(node.name) does not run with the file's cores and loop-ports, so only its "
-                        + "http port is used; restart it with the file, and export again")
                 node.loopPorts = 0..<0
             }
             return node

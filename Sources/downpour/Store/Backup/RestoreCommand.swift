@@ -38,12 +38,12 @@ package struct RestoreCommand: AsyncParsableCommand {
 
     package init() {}
 
-    private struct NodeTarget {
+    struct NodeTarget {
         let node: BackupManifest.Node
         let path: String
     }
 
-    private struct StoreTarget {
+    struct StoreTarget {
         let store: BackupManifest.Store
         let url: StoreURL
         /// Nil if the backup has the store's rows.
@@ -53,17 +53,26 @@ package struct RestoreCommand: AsyncParsableCommand {
     package func run() async throws {
         try await BackupFailure.reporting("restore") {
             let backup = try CheckedBackup(directory)
-            let nodes = try nodeTargets(backup.manifest)
-            let external = try storeTarget(backup.manifest, nodes)
-            for target in nodes { try TargetFolder.requireEmpty(target.path) }
-            if let external, external.separate == nil {
-                try StoreRestore.requireEmpty(external.url)
-            }
-            let restoreEtcd = try backup.prepareEtcd(etcd, store: external?.url)
-            try write(backup, nodes, external)
-            try restoreEtcd()
+            let (nodes, external, restore) = try prepare(backup)
+            try restore()
             try report(backup.manifest, nodes, external)
         }
+    }
+
+    /// Checks that all targets are empty, and writes nothing until `restore` is called.
+    func prepare(_ backup: CheckedBackup) throws -> (
+        nodes: [NodeTarget], external: StoreTarget?, restore: () throws -> Void
+    ) {
+        let nodes = try nodeTargets(backup.manifest)
+        let external = try storeTarget(backup.manifest, nodes)
+        for target in nodes { try TargetFolder.requireEmpty(target.path) }
+        if let external, external.separate == nil { try StoreRestore.requireEmpty(external.url) }
+        let restoreEtcd = try backup.prepareEtcd(etcd, store: external?.url)
+        func restore() throws {
+            try write(backup, nodes, external)
+            try restoreEtcd()
+        }
+        return (nodes, external, restore)
     }
 
     // MARK: What goes where

@@ -1,0 +1,1 @@
+../../../../topology/deploy/install/machine.sh
