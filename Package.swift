@@ -576,6 +576,7 @@ targets += layer(
             "NIOCore", "NIOEmbedded", settings: application),
         test("TextFilesTests", uses: "TextFiles"),
         test("ChildNodesTests", uses: "ChildNodes"),
+        test("RolloutTests", uses: "Rollout"),
         test("TopologyFileTests", uses: "TopologyFiles", "StrictYAML", "EdgeCluster", "EdgeTypes"),
         test(
             "EdgeStoresTests", uses: "EdgeStores", "EdgeMachine", "EdgeReconciler", "EdgeJournal",

@@ -40,7 +40,7 @@ select_domain() {
             domain_files=('released_*')
             ;;
         cluster)
-            domain_units=(EdgeClusterTests EdgeReplicaTests TopologyFileTests)
+            domain_units=(EdgeClusterTests EdgeReplicaTests RolloutTests TopologyFileTests)
             domain_files=(
                 'cluster*' 'clocks*' replicas 'region*' arbiter 'topology*' 'upgrade*' namespaces
             )

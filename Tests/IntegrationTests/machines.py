@@ -40,9 +40,23 @@ values() {
     sed -n "s/^$1=//p" /run/downpour.service |
         sed "s|%i|$name|g; s|%S|/var/lib|g; s|%t|/run|g; s|\\$\\$|$|g"
 }
+is_running() { [[ -s /run/$unit.pid ]] && grep -qs . "/proc/$(</run/"$unit".pid)/cmdline"; }
+stop() {
+    ! is_running || kill "$(</run/"$unit".pid)"
+    while is_running; do sleep 0.1; done
+}
+# Like sshd, it passes none of the caller's files on.
+for descriptor in {3..30}; do eval "exec $descriptor<&-"; done
 case $* in
-"is-active --quiet downpour@"*) [[ -e /run/$unit.pid ]] && kill -0 "$(</run/"$unit".pid)" ;;
-"enable --now downpour@"*)
+"is-active --quiet "*) is_running ;;
+"show --value --property MainPID "*) if is_running; then cat "/run/$unit.pid"; else echo 0; fi ;;
+"show --value --property ActiveState "*) if is_running; then echo active; else echo inactive; fi ;;
+"--quiet enable downpour@"* | "--quiet disable downpour@"*) ;;
+"reload downpour@"*) kill -HUP "$(</run/"$unit".pid)" ;;
+"stop downpour@"*) stop ;;
+"restart downpour@"*)
+    stop
+    rm -rf "/run/$(values RuntimeDirectory)"
     user=$(values User) group=$(values Group)
     install -d -o "$user" -g "$group" "/var/lib/$(values StateDirectory)" \
         "/run/$(values RuntimeDirectory)"
@@ -64,6 +78,9 @@ case $* in
 *) echo "systemctl: no stand-in for: $*" >&2; exit 1 ;;
 esac
 """
+
+# The start of a stand-in for ssh. It leaves the login in $2, and the command in $3.
+SSH = '#!/bin/sh\nwhile [ "$1" != -- ]; do shift; done\n'
 
 
 def write_script(path, text):
@@ -96,6 +113,8 @@ class Machine(Sandbox):
 class OperatorShell(Shell):
     """A bash in the network's hub. Commands run as they are written."""
 
+    patience_seconds = 300
+
     def __init__(self, directory, network, machines):
         self.directory, self.machines = directory, machines
         settings = shlex.join(f"{name}={value}" for name, value in DEFAULTS.items())
@@ -104,7 +123,7 @@ class OperatorShell(Shell):
             ' sh -c "$3" ;;\n'
             for one in machines
         )
-        write_script(directory / "bin/ssh", f"#!/bin/sh\ncase $2 in\n{logins}esac\nexit 255\n")
+        write_script(directory / "bin/ssh", f"{SSH}case $2 in\n{logins}esac\nexit 255\n")
         (directory / "bin/downpour").symlink_to(BINARY)
         path = f"{directory}/bin:{Path(sys.executable).parent}:{PATH}"
         with inside(network.hub):

@@ -86,6 +86,10 @@ def test_urls_and_their_files_reach_the_nodes_and_the_operator(directory):
     assert own["DOWNPOUR_STORE_URL"] == store.format(f"{directory}/it%27s%20here/tls/store-ca.pem")
     assert (home / "tls/store-ca.pem").read_text() == "certificate\n"
     assert on_nodes["DOWNPOUR_TRUSTED_PROXIES"] == "10.0.0.8,10.0.1.0/24"
+    assert yaml.safe_load((home / "machines.yaml").read_text())["nginx"] == [{"host": "10.0.0.8"}]
+    # Each secret stands once.
+    assert on_nodes["DOWNPOUR_RESP_USERS"].endswith(f",{own['DOWNPOUR_RESP_USER']}:operator")
+    assert "DOWNPOUR_RESP_USER" not in on_nodes and "a$b" not in (home / "operator.env").read_text()
     assert "DOWNPOUR_REDIS_URL" not in on_nodes
     checked = downpour("node", "--check-config", "--topology", home / "topology.yaml",
                        "--name", "n1", "--cluster-tls", "off", env=own)
@@ -142,6 +146,17 @@ def test_the_capacity_model_follows_the_regions_of_the_pool_file(directory):
     pools.write_text(pools.read_text().replace("regions: all", ""))
     count, is_named = crossed()
     assert 150 < count < 250 and is_named
+
+
+def test_each_balancer_gets_the_nodes_of_its_region(directory):
+    made = init(directory, "--regions", "west,east", "--balancers", "10.0.0.8,10.1.0.8",
+                hosts="10.0.0.11,10.0.0.12,10.1.0.11,10.1.0.12", cores=1)
+    assert made.returncode == 0 and "--regions all" not in made.stdout, made.stderr
+    assert yaml.safe_load((directory / "machines.yaml").read_text())["nginx"] == [
+        {"host": "10.0.0.8", "region": "west"}, {"host": "10.1.0.8", "region": "east"}]
+    for program, name in (("nginx", "nginx-nodes.conf"), ("haproxy", "haproxy-nodes.cfg")):
+        listed = (directory / program / "east" / name).read_text()
+        assert set(re.findall(r"10\.\d\.0\.1\d", listed)) == {"10.1.0.11", "10.1.0.12"}
 
 
 def test_nodes_on_this_machine_use_the_database_that_is_given(directory):

@@ -132,7 +132,8 @@ def test_the_guide_leads_to_a_local_grab_a_load_test_and_a_fourth_node(site):
     first = ["n1", "n2", "n3"]
     eventually(lambda: local_grabs(TRIAL, first) == set(first), what="local grabs")
 
-    assert "topology export" in "".join(follow(shell, STEPS[GRAB + 1 :]))
+    grown = follow(shell, STEPS[GRAB + 1 :])[-1]
+    assert "start n4" in grown and "restart" not in grown, grown
     admin = "--admin 10.0.0.11:7603"
     assert maria.sql("SELECT count(*) FROM v1_claims", "downpour") == [["0"]]
     assert maria.sql("SELECT pool FROM v1_rains WHERE pool NOT LIKE 'downpour-load.%'",
@@ -148,6 +149,7 @@ def test_the_guide_leads_to_a_local_grab_a_load_test_and_a_fourth_node(site):
 
     kept = output_of(shell, f"ssh -- root@{NGINX} 'cat /etc/nginx/nginx-nodes.conf~'")
     assert "# n3" in kept and "# n4" not in kept
+    assert output_of(shell, "live/install") == "the machines match the folder\n"
     again = output_of(shell, "live/install n1=root@10.0.0.11")
     assert "keeps its settings" in again and "systemctl restart downpour@n1" in again
     assert shell.run("live/install n5=root@10.0.0.14")[0] == 65
@@ -184,7 +186,8 @@ def test_the_big_evening_uses_the_rented_nodes_and_needs_none_of_their_disks(sit
     follow(shell, steps[dump:])
     assert "downpour store dumped" not in shell.run(status)[1]
     for name in ("n4", "n5"):
-        output_of(shell, f"ssh -- root@{NODES[name]} 'kill $(cat /run/downpour@{name}.pid)'")
+        probe = f"systemctl is-active --quiet downpour@{name}"
+        assert shell.run(f"ssh -- root@{NODES[name]} '{probe}'")[0] == 1
     eventually(lambda: "3 of 3 nodes are healthy" in output_of(shell, status))
     eventually(lambda: all_decide_locally(small))
     eventually(has_all_claims)

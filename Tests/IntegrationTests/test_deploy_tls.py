@@ -13,7 +13,7 @@ import redis
 
 from cluster import free_ports
 from front import own_network
-from machines import write_script
+from machines import SSH, write_script
 from market import Market
 from node import BINARY, _die_with_parent, clean_environment, downpour, eventually
 from servers import MariaDB
@@ -21,14 +21,12 @@ from store_fixtures import make_certificates
 from test_deploy_files import init, settings_in
 
 # It keeps the files that `install` sends, and runs nothing.
-SSH = '''#!/bin/sh
-mkdir -p "$SENT/${2#*@}" && exec tar -C "$SENT/${2#*@}" -xf -
-'''
+KEEP = 'mkdir -p "$SENT/${2#*@}" && exec tar -C "$SENT/${2#*@}" -xf -\n'
 
 
 def install(home, *words):
     tools = home.parent / "bin"
-    write_script(tools / "ssh", SSH)
+    write_script(tools / "ssh", SSH + KEEP)
     write_script(tools / "downpour", f'#!/bin/sh\nexec {BINARY} "$@"\n')
     env = {"PATH": f"{tools}:{os.environ['PATH']}", "SENT": str(home.parent / "sent")}
     done = subprocess.run([home / "install", *words], env=clean_environment(env), text=True,
@@ -74,14 +72,18 @@ def test_install_issues_and_renews_certificates_and_keeps_the_authoritys_key(dir
     assert is_valid(hosts / "n4.example.pem", "-verify_hostname", "n4.example") and is_valid(first)
 
     names = "IP:10.0.0.11,IP:10.0.0.8,IP:127.0.0.1,DNS:localhost"
-    first.write_text(sign_again(home, first, names, 400))
-    assert install(home, "nodes").count("has a new certificate") == 1
-    assert openssl("x509", "-in", first, "-checkend", str(3_650 * 86_400)).returncode == 0
+    # One is due, and Safari rejects the other.
+    for days in (300, 3_000):
+        first.write_text(sign_again(home, first, names, days))
+        assert install(home, "nodes").count("has a new certificate") == 1
+        assert [openssl("x509", "-in", first, "-checkend", str(left * 86_400)).returncode
+                for left in (800, 825)] == [0, 1]
     machines = list((directory / "sent").iterdir())
     assert len(machines) == 4
     for machine in machines:
         keys = [path for path in machine.rglob("*.pem") if "PRIVATE KEY" in path.read_text()]
-        assert keys == [machine / f"authority/hosts/{machine.name}.pem"]
+        assert keys == [machine / "tls/node.pem"]
+        assert keys[0].read_text() == (hosts / f"{machine.name}.pem").read_text()
 
 
 @pytest.fixture
@@ -96,7 +98,6 @@ def cluster(directory):
     try:
         for number, host in enumerate(hosts, 1):
             etc = directory / "sent" / host
-            (etc / f"authority/hosts/{host}.pem").rename(etc / "tls/node.pem")
             settings = {name: value.replace("/etc/downpour", str(etc))
                         for name, value in settings_in(etc / "secrets.env").items()}
             nodes.append(subprocess.Popen(

@@ -78,6 +78,8 @@ def steps_of(page):
 class Shell:
     """A bash in a copy of the repository's examples, whose processes all end with it."""
 
+    patience_seconds = PATIENCE_SECONDS
+
     def __init__(self, directory):
         self.directory = directory
         self.first_port = free_block(44)
@@ -112,7 +114,7 @@ class Shell:
             f"{{ {self.local(command)}\n}} </dev/null >{out} 2>{errors}; echo $? >{status}\n"
         )
         self.process.stdin.flush()
-        code = eventually(status.read_text, PATIENCE_SECONDS, f"the end of `{command}`")
+        code = eventually(status.read_text, self.patience_seconds, f"the end of `{command}`")
         return int(code), out.read_text(), errors.read_text()
 
     def logs(self):

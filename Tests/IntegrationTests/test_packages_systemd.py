@@ -3,6 +3,7 @@
 The machines are described in systemd_machines.py. The guides' commands run as they are written.
 """
 
+import contextlib
 import itertools
 import json
 import re
@@ -10,12 +11,13 @@ import re
 import pytest
 
 import quick_packages
-from node import BINARY, eventually
+from install_runs import Show, install_with_kills
+from node import BINARY, ROOT, eventually
 from releases import FORMER, TODAYS, previous_binary
 from remote_shell import script_with
 from sandbox import needs_root
 from systemd_site import boot, install, prepared_site
-from test_deploy_guide import DATABASE, GRAB, STEPS, TRIAL, follow, grab, output_of
+from test_deploy_guide import DATABASE, STEPS, TRIAL, follow, grab, output_of
 from test_manual import DEPLOY_GUIDE, EVENING_GUIDE, steps_of
 
 pytestmark = [pytest.mark.long, pytest.mark.load, needs_root]
@@ -230,21 +232,19 @@ def prepare_shop(site, node):
 
 def test_an_upgrade_from_the_previous_package_restarts_no_node_and_has_a_way_back(deb, tmp_path):
     old = quick_packages.released_deb(tmp_path)
-    with prepared_site(3, [old, deb], [previous_binary(), BINARY]) as site:
-        for step in STEPS[:GRAB]:
+    with prepared_site(3, [old, deb], [previous_binary(), BINARY]) as site, \
+            contextlib.ExitStack() as stack:
+        for step in STEPS[:2]:
             output_of(site, step.command)
-        first, wins = site.nodes[0], itertools.count(1)
+        output_of(site, "live/install nodes && live/install nginx=root@10.0.0.8 edge.pem edge.key")
+        output_of(site, ". live/operator.env")
+        healthy(site, 3)
+        first = site.nodes[0]
 
         def protocols():
             """The protocol that the cluster uses, and the lowest one that it admits."""
-            view = json.loads(output_of(site, 'curl -fsS --oauth2-bearer "$DOWNPOUR_ADMIN_TOKEN" '
-                                              "http://10.0.0.11:7603/v1/cluster"))
+            view = json.loads(output_of(site, f"{STATUS} --json"))
             return view["protocol"], view["protocolFloor"]
-
-        def restart_and_win(node):
-            restart(site, node)
-            win(site)
-            assert_claims(site, next(wins))
 
         # Without the exemption a node is restarted, which shows that needrestart is at work here.
         process = process_of(first)
@@ -255,26 +255,31 @@ def test_an_upgrade_from_the_previous_package_restarts_no_node_and_has_a_way_bac
         healthy(site, 3)
 
         output_of(site, f"downpour backup /root/before {ADMIN}")
-        output_of(site, f"echo DOWNPOUR_PROTOCOL={FORMER} >>live/secrets.env && live/install nodes")
+        show = stack.enter_context(Show(site))
         install(site.operator, deb)
+        site.operator.write("live/install", (ROOT / "topology/deploy/install.sh").read_text())
         for node in site.nodes:
             process = process_of(node)
             printed = install(node, deb)
             assert "keep the old version" in printed and f"{unit_of(node)}.service" in printed
             assert node.unit(unit_of(node), "SubState") == "running"
             assert process_of(node) == process, printed
-            restart_and_win(node)
+        assert f"pin protocol {FORMER}" in install_with_kills(site)
+        for node in site.nodes:
             node.output(f"cmp /proc/{process_of(node)}/exe /usr/bin/downpour")
         assert protocols() == (FORMER, FORMER)
 
         for package in (old, deb):
             install(first, package)
-            restart_and_win(first)
+            printed = output_of(site, "live/install --yes")
+            assert "restart n1" in printed and "restart n2" not in printed, printed
+            assert protocols() == (FORMER, FORMER)
 
-        output_of(site, "sed -i /^DOWNPOUR_PROTOCOL=/d live/secrets.env && live/install nodes")
-        for node in site.nodes:
-            restart_and_win(node)
+        assert "finish the upgrade" in install_with_kills(site)
         eventually(lambda: protocols() == (TODAYS, TODAYS), what="the end of the upgrade")
+        show.check()
+        audited_claims(site)
+        stack.close()
         output_of(site, "downpour backup verify /root/before")
 
         first.output("apt-get purge -y downpour")

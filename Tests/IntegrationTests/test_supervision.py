@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 from front import DEPLOY
-from machines import PATH, write_script
+from machines import PATH, SSH, write_script
 from market import TOKEN_KEY, Market
 from node import BINARY, clean_environment, downpour, eventually
 from sandbox import Sandbox, needs_root, run
@@ -175,7 +175,7 @@ def test_needrestart_leaves_our_units_alone():
 def test_install_sets_deleted_files_aside_and_lets_the_shop_read_certificates(directory):
     tls, live, etc = make_certificates(directory), directory / "live", directory / "etc/downpour"
     assert init(live, store=f"{STORE}?ca={tls.ca}&cert={tls.cert}&key={tls.key}").returncode == 0
-    write_script(directory / "bin/ssh", '#!/bin/sh\nexec sh -c "$3"\n')
+    write_script(directory / "bin/ssh", SSH + 'exec sh -c "$3"\n')
     write_script(directory / "bin/systemctl", "#!/bin/sh\n")
     (directory / "bin/downpour").symlink_to(BINARY)
     run("cp", "-a", "/etc", directory)
@@ -208,8 +208,9 @@ def test_install_sets_deleted_files_aside_and_lets_the_shop_read_certificates(di
         said = install("n2")
         assert "/etc/downpour/n2.env~" in said
         assert "keeps /etc/downpour/tls/store-ca.pem" in said
-        # The two nodes have different hosts, so the second one has replaced the certificate.
-        assert {path.name for path in etc.rglob("*~")} == {"n2.env~", "spare key.pem~", "node.pem~"}
+        # The two nodes have different hosts, so the second one has replaced the first one's files.
+        assert {path.name for path in etc.rglob("*~")} == {
+            "n2.env~", "spare key.pem~", "node.pem~", "secrets.env~"}
         assert (etc / "n1.env").exists() and not (etc / "n2.env").exists()
         assert "aside" not in install("n1", "n2")
 

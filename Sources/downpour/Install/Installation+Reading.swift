@@ -13,7 +13,8 @@ extension Installation {
 
     func login(_ host: String) -> String { wanted.machines.user + "@" + host }
 
-    func read() async throws -> Situation {
+    /// Those of the wanted nodes.
+    func readMachines() throws -> (machines: [Machine], upgrade: Upgrade) {
         var upgrade = Upgrade(
             newestProtocol: Int(ProtocolVersion.newest),
             pin: wanted.secrets["DOWNPOUR_PROTOCOL"].flatMap { Int($0) },
@@ -27,13 +28,18 @@ extension Installation {
                 upgrade.newestProtocol = .max
             }
         }
+        return (machines, upgrade)
+    }
+
+    func read() async throws -> Situation {
+        let (machines, upgrade) = try readMachines()
         let cluster = try await readCluster(machines)
         var situation = Situation(
             machines: machines + (try leavingMachines(beside: machines)), cluster: cluster,
             upgrade: upgrade)
         try readLists(into: &situation)
         situation.rotation = memo.rotation?.stages ?? []
-        if let backup, let restore = memo.restore {
+        if let backup, let restore = memo.restore, !restore.hasRecovered {
             situation.restore = Restore(
                 nodes: backup.nodes,
                 hasStore: try !backup.hasSharedStore || restore.restoredStore == storeDigest())

@@ -6,20 +6,28 @@ import CLIStore
 import CLITopology
 import EdgeCluster
 import Foundation
+import Rollout
 import TopologyFiles
 
 /// `install restore`.
 extension Installation {
     func beginRestore(of given: String) throws {
         let path = URL(fileURLWithPath: given).standardizedFileURL.path
-        guard memo.restore?.backup != path else { return }
+        if let restore = memo.restore, restore.backup == path {
+            // Machines that were emptied since it ended ask for another restore.
+            if try !restore.hasRecovered
+                || readMachines().machines.contains(where: { $0.data == .restored })
+            {
+                return
+            }
+        }
         memo.restore = .init(backup: path, id: StarterFiles.randomHex(bytes: 8))
         // Those were the nodes of the cluster that is being replaced.
         memo.admins = []
     }
 
     func openBackup(_ path: String) throws -> CheckedBackup {
-        if (try Memo(folder)).restore?.backup == path {
+        if try Memo(folder).restore == memo.restore {
             Console.note("going on with the restore of \(path); to abandon it, delete \(Memo.name)")
         }
         let (backup, topology) = (try CheckedBackup(path), wanted.source.topology)
@@ -89,16 +97,16 @@ extension Installation {
         if !gone.isEmpty { words += ["--gone", gone.joined(separator: ",")] }
         do { try await RecoverCommand.parse(words).run() } catch let code as ExitCode {
             // It would find the same again, and must not keep the balancers from their lists.
-            if code == Exit.failed { try remember { $0.restore = nil } }
+            if code == Exit.failed { try remember { $0.restore?.hasRecovered = true } }
             throw stop(
                 "`downpour recover` has not finished; see above, and run `install` again", code)
         }
-        advice.append(
+        try advise(
             "open pools are paused: close or resume them, as the manual's Backup page says")
         if backup?.hasExports == true {
-            advice.append(
+            try advise(
                 "if the directory of --ledger-exports is lost too, fill it from the backup")
         }
-        try remember { $0.restore = nil }
+        try remember { $0.restore?.hasRecovered = true }
     }
 }

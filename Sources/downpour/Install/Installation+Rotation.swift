@@ -38,20 +38,17 @@ extension Installation {
             try folder.move(Self.nextAuthority, to: "authority/key.pem")
         case .dropAuthority:
             try folder.remove(Self.previousAuthority)
-            advice.append(
+            try advise(
                 "hand out tls/cluster-ca.pem again, so that no client trusts the old authority")
         case .adminTokens, .passwords, .tokenKey:
-            advice.append(
+            try advise(
                 "hand out the new secrets in \(folder.path)/secrets.env now, because the old ones "
                     + "end with the overlap (10 minutes by default), and load operator.env again")
-        case .addClusterKey, .useClusterKey, .dropClusterKey, .end: break
+        case .addClusterKey, .useClusterKey, .dropClusterKey: break
         }
         try changeSecrets {
             $0.rotate(stage, clusterKey: state.clusterKey) { StarterFiles.randomHex(bytes: 32) }
         }
-        try remember {
-            $0.rotation?.stages.removeFirst()
-            if stage == .end { $0.rotation = nil }
-        }
+        try remember { $0.rotation?.stages.removeFirst() }
     }
 }

@@ -17,9 +17,9 @@ extension Installation {
         case .start(let nodes): try call(.startNode, on: nodes)
         case .restart(let node):
             try remember { $0.holdsUpgrade = false }
+            try advise("if viewers are connected, run `downpour cluster balance`")
             try call(.restartNode, on: [node])
             try await outlastVerdict()
-            advice.append("if viewers are connected, run `downpour cluster balance`")
         case .retire(let node, let host):
             let call = RemoteCall(
                 function: .retireNode, login: login(host), variables: ["node": node])
@@ -82,18 +82,18 @@ extension Installation {
 
     private func apply() async throws {
         guard let survey else { preconditionFailure("a topology is applied to a running cluster") }
-        try await survey.apply(wanted.source)
         let removals = survey.state.removals
         if !removals.isEmpty {
-            advice.append(
+            try advise(
                 "keep the data of \(removals.joined(separator: ", ")) until you have a newer backup"
             )
         }
         for node in removals where !survey.state.running.contains(node) {
-            advice.append("if the machine of \(node) comes back, disable downpour@\(node) there")
+            try advise("if the machine of \(node) comes back, disable downpour@\(node) there")
         }
         if !survey.changes.isEmpty, folder.has("prometheus") {
-            advice.append("give Prometheus \(folder.path)/prometheus/prometheus-nodes.yaml")
+            try advise("give Prometheus \(folder.path)/prometheus/prometheus-nodes.yaml")
         }
+        try await survey.apply(wanted.source)
     }
 }

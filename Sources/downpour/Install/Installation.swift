@@ -23,8 +23,6 @@ final class Installation {
     var survey: ClusterSurvey?
     var lists: [String: String] = [:]
     var mayFinishUpgrade = false
-    /// What the operator is told at the end.
-    var advice: [String] = []
     /// Nil until the operator has agreed to a plan.
     private var agreed: [Step]?
 
@@ -49,7 +47,9 @@ final class Installation {
         case .rotate(let rotation): try begin(rotation)
         case .restore(let path): try beginRestore(of: path)
         }
-        if let restore = memo.restore { backup = try openBackup(restore.backup) }
+        if let restore = memo.restore, !restore.hasRecovered {
+            backup = try openBackup(restore.backup)
+        }
     }
 
     func run() async throws {
@@ -71,7 +71,9 @@ final class Installation {
                 patience = Patience()
             case .wait: try await wait(in: situation, &patience)
             case .halt(let halt): throw failure(halt)
-            case .done: return try finish()
+            case .done:
+                Console.say("the machines match the folder")
+                return try conclude()
             }
             situation = try await read()
         }
@@ -138,6 +140,7 @@ final class Installation {
                 lines += situation.cluster?.obstacles().map { "  " + $0.text } ?? []
             }
             if ContinuousClock.now - patience.since >= .seconds(command.dryRun ? 0 : limit) {
+                if case .health = wait { try conclude() }
                 throw giveUp(wait, lines.joined(separator: "\n"))
             }
             if ContinuousClock.now - patience.shownAt >= .seconds(10) {
@@ -166,10 +169,15 @@ final class Installation {
         }
     }
 
-    private func finish() throws {
+    // MARK: The end
+
+    func advise(_ line: String) throws {
+        if !memo.advice.contains(line) { try remember { $0.advice.append(line) } }
+    }
+
+    private func conclude() throws {
         let pin = wanted.secrets["DOWNPOUR_PROTOCOL"]
-        try remember { $0.holdsUpgrade = pin != nil }
-        Console.say("the machines match the folder")
+        var advice = memo.advice
         if let pin {
             advice.append(
                 "the nodes keep to protocol \(pin), so the way back is open. When you are "
@@ -180,10 +188,8 @@ final class Installation {
                 "give \(folder.path)/tls/cluster-ca.pem to all back ends and browsers. Then run "
                     + "`install rotate authority` again, which switches to the new authority")
         }
-        var shown: Set<String> = []
-        for line in advice + (survey?.followUps ?? []) where shown.insert(line).inserted {
-            Console.say("next: " + line)
-        }
+        for line in advice + (survey?.followUps ?? []) { Console.say("next: " + line) }
+        try remember { $0 = Memo(admins: $0.admins, holdsUpgrade: pin != nil) }
     }
 }
 

@@ -5,7 +5,7 @@ import Rollout
 /// `progress.json`: what a later run needs to know, and cannot read from the machines.
 struct Memo: Codable, Equatable {
     struct RotationState: Codable, Equatable {
-        /// Those that are left; never empty.
+        /// Those that are left.
         var stages: [RotationStage]
         var clusterKey: String
     }
@@ -17,14 +17,18 @@ struct Memo: Codable, Equatable {
         /// A digest of the URL of the database that was empty, and is being filled.
         var begunStore: String?
         var restoredStore: String?
+        var hasRecovered = false
     }
 
     /// Where nodes were last seen, since the topology may no longer name any of their hosts.
     var admins: [String] = []
     /// True once a run has ended with the protocol pinned, so that the next one may finish.
     var holdsUpgrade = false
+    /// Both stay until the machines match, so that the same command goes on, and does not begin anew.
     var rotation: RotationState?
     var restore: RestoreState?
+    /// What the operator is told at the end, whichever run gets there.
+    var advice: [String] = []
 
     static let name = "progress.json"
 }

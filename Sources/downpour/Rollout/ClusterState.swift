@@ -46,6 +46,7 @@ extension ClusterState {
     /// such as a certificate that ends soon, are often what a restart is for.
     package static let riskyWarnings = troublesOfOneNode.union([
         "node_rejected", "node_down", "link_broken", "shards_short", "store_down", "stop_prepared",
+        "token_rejected",
     ])
 
     /// These do not forbid stopping the very node that they are about.

@@ -36,7 +36,6 @@ extension RotationStage {
         case .useAuthority:
             "use certificates of the new authority, which a client with an older cluster-ca.pem rejects"
         case .dropAuthority: "drop the old authority"
-        case .end: "end the rotation"
         }
     }
 }

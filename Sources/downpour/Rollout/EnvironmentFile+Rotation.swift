@@ -14,7 +14,7 @@ extension EnvironmentFile {
         case .adminTokens, .tokenKey:
             for name in stage.variables { replace(name, with: [random()]) }
         case .passwords: replacePasswords(random)
-        case .certificates, .addAuthority, .useAuthority, .dropAuthority, .end: break
+        case .certificates, .addAuthority, .useAuthority, .dropAuthority: break
         }
     }
 
@@ -68,7 +68,7 @@ extension RotationStage {
         case .passwords: ["DOWNPOUR_RESP_USERS"]
         case .tokenKey: ["DOWNPOUR_TOKEN_KEY"]
         case .useClusterKey, .dropClusterKey, .certificates, .addAuthority, .useAuthority,
-            .dropAuthority, .end:
+            .dropAuthority:
             []
         }
     }

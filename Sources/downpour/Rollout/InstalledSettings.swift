@@ -39,7 +39,7 @@ package struct InstalledSettings: Equatable, Sendable {
         case "DOWNPOUR_STORE_URL", "DOWNPOUR_STORE_READ_URL", "DOWNPOUR_REDIS_URL",
             "DOWNPOUR_ETCD_URLS":
             value.replacing(#/://[^/]*@/#, with: "://")
-        case "DOWNPOUR_WEBHOOKS": value.replacing(#/whsec_\S+/#, with: "")
+        case "DOWNPOUR_WEBHOOKS": value.replacing(#/\s+whsec_\S+/#, with: "")
         case "DOWNPOUR_CHAT_REVIEW_URL": value
         default: ""
         }

@@ -14,15 +14,15 @@ package enum Rotation: String, CaseIterable, Sendable {
     package func stages(hasNextAuthority: Bool) -> [RotationStage] {
         let key: [RotationStage] = [.addClusterKey, .useClusterKey, .dropClusterKey]
         switch self {
-        case .secrets: return key + [.adminTokens, .passwords, .tokenKey, .end]
-        case .clusterKey: return key + [.end]
-        case .adminTokens: return [.adminTokens, .end]
-        case .passwords: return [.passwords, .end]
-        case .tokenKey: return [.tokenKey, .end]
-        case .certificates: return [.certificates, .end]
+        case .secrets: return key + [.adminTokens, .passwords, .tokenKey]
+        case .clusterKey: return key
+        case .adminTokens: return [.adminTokens]
+        case .passwords: return [.passwords]
+        case .tokenKey: return [.tokenKey]
+        case .certificates: return [.certificates]
         case .authority:
             return hasNextAuthority
-                ? [.useAuthority, .dropAuthority, .end] : [.addAuthority, .end]
+                ? [.useAuthority, .dropAuthority] : [.addAuthority]
         }
     }
 }
@@ -34,6 +34,4 @@ package enum RotationStage: String, Codable, Sendable {
     case adminTokens, passwords, tokenKey
     case certificates
     case addAuthority, useAuthority, dropAuthority
-    /// Changes nothing. It keeps the rotation open until all nodes have taken the last change.
-    case end
 }

@@ -37,9 +37,9 @@ extension Situation {
             cluster?.isApplied = true
             expectLists(false)
         case .renewLists: expectLists(true)
-        case .rotate(let stage):
+        case .rotate:
             rotation.removeFirst()
-            if stage != .end { change { ($0.hasFiles, $0.needsReload) = (false, true) } }
+            change { ($0.hasFiles, $0.needsReload) = (false, true) }
         case .restoreStore: restore?.hasStore = true
         case .restoreData(let nodes): change(nodes) { $0.data = .restored }
         case .recover: restore = nil

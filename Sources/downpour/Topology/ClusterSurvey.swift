@@ -11,7 +11,7 @@ package struct ClusterSurvey {
     package private(set) var state: ClusterState
     /// The admin APIs of the running nodes.
     package let admins: [String]
-    /// By name: the host of each running node.
+    /// By name: the host of each node that runs, or is only suspected of having failed.
     package private(set) var hosts: [String: String] = [:]
     /// What applying the file would change, and what would still be left to do after that.
     package private(set) var changes: [String] = []
@@ -82,7 +82,8 @@ package struct ClusterSurvey {
     ) -> Bool {
         guard placement.shards.allSatisfy({ !$0.nodes.isEmpty && !$0.wanted.isEmpty })
         else { return false }
-        for node in document.nodes where state.running.contains(node.name) {
+        let living = placement.nodes.filter { ["alive", "suspect"].contains($0.state) }.map(\.name)
+        for node in document.nodes where living.contains(node.name) {
             hosts[node.name] = node.running["host"]
         }
         let changes = try? document.outline().changes(to: TopologyOutline(file))

@@ -37,7 +37,8 @@ authority() {
     shift
     public=$(ssl pkey -in "$key" -pubout)
     for file in "$work"/trusted.*; do
-        [ -e "$file" ] && [ "$(ssl x509 -in "$file" -noout -pubkey)" = "$public" ] || continue
+        [ -e "$file" ] || continue
+        [ "$(ssl x509 -in "$file" -noout -pubkey)" = "$public" ] || continue
         present=$file known=$(ssl x509 -in "$file" -noout -text | sed -n 's/^ *DNS://p')
     done
     for name; do
@@ -119,7 +120,7 @@ rm -rf authority/work.*
 work=$(mktemp -d authority/work.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 for key in authority/key.pem ${ADDS_AUTHORITY:+authority/next-key.pem}; do
-    [ -e $key ] || { new_key "$work/key" && replace "$work/key" $key; }
+    [ -e "$key" ] || { new_key "$work/key" && replace "$work/key" "$key"; }
 done
 # shellcheck disable=SC2086
 trust "$@" $aliases
