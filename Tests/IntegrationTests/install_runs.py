@@ -1,4 +1,4 @@
-"""For tests of `live/install` under systemd: a show that runs meanwhile, and runs that are killed."""
+"""For tests of `live/install` under systemd: a show meanwhile, and runs that are killed."""
 
 import base64
 import hmac
@@ -121,7 +121,7 @@ class Show:
         return {int(user): int(fen) for user, fen in map(str.split, rows)}
 
     def check(self) -> None:
-        """Users still win, none was rejected, and the database has each win that a user was told."""
+        """Users still win, none was rejected, and the database has every win."""
         count = len(self.amounts)
         eventually(lambda: len(self.amounts) > count + 5 or self.failures, 120, "further wins")
         assert self.failures == []

@@ -178,7 +178,8 @@ def test_a_backup_is_restored_onto_other_addresses(site, show):
         machine.output("""for unit in $(ls /var/lib/downpour); do
             systemctl disable --now downpour@$unit; done; rm -r /var/lib/downpour/*""")
     edit(site, "s/10.0.0.14/10.0.0.15/; s/10.0.0.13/10.0.0.14/; s/10.0.0.11/10.0.0.12/")
-    site.database.output("""mariadb -e 'CREATE DATABASE restored; GRANT ALL ON restored.* TO downpour'
+    site.database.output("""mariadb -e 'CREATE DATABASE restored;
+        GRANT ALL ON restored.* TO downpour'
         redis-cli -h 10.0.0.32 -a PASSWORD FLUSHDB""")
     output_of(site, f"sed -i s,{DATABASE}/downpour,{DATABASE}/restored, live/secrets.env")
     killed = install_with_kills(site, "restore /root/monday")
