@@ -40,7 +40,7 @@ select_domain() {
             domain_files=('released_*')
             ;;
         cluster)
-            domain_units=(EdgeClusterTests EdgeReplicaTests RolloutTests TopologyFileTests)
+            domain_units=(EdgeClusterTests EdgeReplicaTests TopologyFileTests)
             domain_files=(
                 'cluster*' 'clocks*' replicas 'region*' arbiter 'topology*' 'upgrade*' namespaces
             )
@@ -88,7 +88,7 @@ select_domain() {
             domain_files=(simulate 'capacity_*' 'load*')
             ;;
         operations)
-            domain_units=()
+            domain_units=(RolloutTests)
             domain_files=(
                 'front*' 'packages*' 'deploy*' build_progress container_health 'manual*'
                 without_checkout systems supervision outbound_proxy run_script
