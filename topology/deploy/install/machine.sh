@@ -9,6 +9,8 @@
 set -eu
 umask 077
 etc=/etc/downpour
+# Some systems leave the tarball's directory out for sudo.
+PATH=$PATH:/usr/local/bin
 
 # fail STATUS MESSAGE
 fail() {
