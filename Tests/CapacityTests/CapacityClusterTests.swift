@@ -65,7 +65,7 @@ struct CapacityClusterTests {
             scenario, file: "a.yaml", calibration: .constant(stepNs: 100, syncNs: 100_000),
             results: [run(scenario)], isBuiltIn: true)
         let first = report.text.split(separator: "\n\n")[0].split(separator: "\n")
-        #expect(first[0] == report.verdict)
+        #expect(first[0].hasPrefix(report.verdict + " This scenario has no phones"))
         #expect(first[1].contains("1 copy of each shard, but t.yaml has 2 copies"))
         #expect(first[2].contains("durability memory, but a node's default is journal"))
         #expect(first[3].contains("built-in"))

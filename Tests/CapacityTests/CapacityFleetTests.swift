@@ -194,9 +194,9 @@ struct CapacityFleetTests {
         "the plan loses its node before the sell-out, whatever the seed", arguments: 1...UInt64(2))
     func plan(seed: UInt64) throws {
         let scenario = try scenario("slo: {p99: 500ms}", nodes: 3, pool: "packets: 1000, slices: 8")
-        let needs = CapacityPlan(scenario, calibration: .constant(), seed: seed).needs(losses: [
+        let needs = CapacityPlan(scenario, calibration: .constant(), seed: seed).search(losses: [
             0, 1,
-        ])
+        ]).needs
         #expect(needs.map(\.nodes) == [2, nil])
         let impact = try #require(needs[1].impact)
         #expect(impact.nodes == 5 && impact.atSeconds < 2 && impact.waitingUsers > 500)
@@ -206,13 +206,14 @@ struct CapacityFleetTests {
     func advice(shards: Int) throws {
         let scenario = try scenario(
             "slo: {p99: 500ms}", nodes: 3, shards: shards, pool: "packets: 1000, slices: 4")
-        let plan = CapacityPlan(scenario, calibration: .constant(), seed: 1).needs(losses: [
+        let plan = CapacityPlan(scenario, calibration: .constant(), seed: 1).search(losses: [
             0, 1, 2,
-        ])
+        ]).needs
         let report = CapacityReport(
             scenario, file: "a.yaml", calibration: .constant(), results: [run(scenario)], plan: plan
         )
-        #expect(report.text.hasPrefix("Deploy 6 nodes: 2 for the load, 2 as a reserve, and 2 to "))
+        #expect(report.text.hasPrefix("Deploy 6 nodes of 1 core: CPU decides."))
+        #expect(report.text.contains("6 nodes: 2 for the load, 2 as a reserve, and 2 to "))
         let next = shards == 4 ? "Raise `shards` first" : "With 1 of 6 nodes lost at "
         #expect(report.afterLead[0].hasPrefix(next))
         for page in [report.text, report.html] {

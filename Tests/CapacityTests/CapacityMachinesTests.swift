@@ -30,7 +30,7 @@ struct CapacityMachinesTests {
         return CapacityReport(
             scenario, file: "a.yaml", calibration: .constant(),
             results: [scenario.run(seed: 1, calibration: .constant())],
-            plan: losses.isEmpty ? nil : plan.needs(losses: losses))
+            plan: losses.isEmpty ? nil : plan.search(losses: losses).needs)
     }
 
     @Test(
@@ -79,7 +79,7 @@ struct CapacityMachinesTests {
         let cpu = try #require(report(try scenario("slo: {p99: 1m}"), losses: [0, 1]).advice)
         #expect(cpu.nodes == cpu.forCPU && cpu.forConnections == 2)
         let full = report(try scenario("slo: {p99: 1m}", "max-connections: 1000"), losses: [0, 1])
-        #expect(full.lead.hasPrefix("Deploy 8 nodes: fewer exceed `max-connections` after a loss."))
+        #expect(full.lead == "Deploy 8 nodes of 1 core: connections decide.")
         #expect(full.machineRows.last?.prefix(3) == ["8", "1", "957"])
         let strict = try #require(report(try scenario("slo: {p95: 500ms}"), losses: [0, 1]).advice)
         #expect(strict.nodes == strict.forSLODuringLoss && strict.nodes > strict.forCPU)
@@ -102,7 +102,7 @@ struct CapacityMachinesTests {
         let one = report(
             try scenario("losses: [{nodes: 1, at: 1s}]", "slo: {p95: 500ms}", users: 500),
             losses: [0])
-        #expect(one.lead.contains("fewer miss the SLO during a loss"))
+        #expect(one.advice?.decidedBy == .loss)
     }
 
     @Test("every built-in size is measured")
@@ -129,7 +129,7 @@ struct CapacityMachinesTests {
     func progress() throws {
         let scenario = try scenario("slo: {p99: 1m}", users: 500)
         var (runs, steps) = ([scenario], [CapacityPlan.Progress]())
-        _ = CapacityPlan(scenario, calibration: .constant(), seed: 1).needs(
+        _ = CapacityPlan(scenario, calibration: .constant(), seed: 1).search(
             losses: [0, 1], written: scenario.run(seed: 1, calibration: .constant()),
             runner: {
                 runs += $0

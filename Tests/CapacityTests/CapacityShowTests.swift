@@ -98,7 +98,8 @@ struct CapacityShowTests {
             call, perViewerAndSecond: perSecond / 20_000, timesNs: 0..<UInt64.max)
         scenario.pools = []
         scenario.audience = Audience(
-            viewers: 20_000, durationNs: 4_000_000_000, joinNs: nil, followsPage: false,
+            viewers: 20_000, present: 20_000, durationNs: 4_000_000_000, joinNs: 0,
+            followsPage: false,
             habits: [habit])
         return scenario
     }

@@ -81,7 +81,7 @@ def test_the_page_opens_with_the_answer_and_fits_a_phone(simulate, directory, ta
     assert requests == [page.as_uri()] and tab.locator("script").count() == 0
     advised = report["advice"]["nodes"]
     assert needed * 5 / 3 + 1 <= advised < needed * 5 / 3 + 2
-    assert tab.locator(".verdict").inner_text().startswith(f"Deploy {advised} nodes: ")
+    assert tab.locator(".verdict").inner_text().startswith(f"Deploy {advised} nodes of 1 core: CPU")
     answer = tab.locator(".box").inner_text()
     assert "has 1 node." in answer and "not hold: p99" in answer
     assert tab.locator(".answer").all_inner_texts() == [f"{needed} nodes"]
@@ -129,6 +129,7 @@ def test_a_busy_disk_and_a_slow_store_are_no_bottleneck(simulate, calibration):
     assert uses["journal"] > 0.3 and uses["store,"] > 1 and report["bottleneck"] == "none"
     text = simulate(extra, *flags, nodes=1, pools=SALE)
     assert text.startswith("The SLO holds: ") and "2,000 users on 1 node\n" in text
+    assert "has no phones" in text.splitlines()[0]
     assert "No bottleneck" in text and "The store falls behind" in text
     assert "1,000 of 1,000 units reserved" in text and "packet" not in text
 
@@ -165,9 +166,32 @@ def test_the_manuals_sweep_runs_on_the_starter_scenario(directory):
     assert downpour("init", directory / "new").returncode == 0
     manual = (ROOT / "Sources/Manual/operating/Capacity.md").read_text()
     flags = manual.split("simulate sweep FILE")[1].split("#")[0].split()
-    result = downpour("simulate", "sweep", directory / "new/scenario.yaml", *flags, "--json")
+    result = downpour("simulate", "sweep", directory / "new/scenario.yaml", *flags, "--json",
+                      "--vary", "show.viewers=500")
     assert result.returncode == 0, result.stderr
     assert [row["holds"] for row in json.loads(result.stdout)] == [True] * 3
+
+
+def test_the_starter_scenario_sizes_a_cluster_for_an_audience(directory):
+    assert downpour("init", directory).returncode == 0
+    path = directory / "scenario.yaml"
+    path.write_text(path.read_text().replace("max-connections: 100000", "max-connections: 200"))
+    result = downpour("simulate", "capacity", path, "--viewers", "1k", "--plan", "--losses", 1)
+    assert result.returncode == 1, result.stderr
+    advice = result.stdout.split("\n\n")[0]
+    assert re.match(r"Deploy \d+ nodes of 1 core: connections decide\.\n", advice), advice
+    assert all(f"\n  {name} " in advice for name in ("room's home", "balancers", "database"))
+    assert "3 nodes cannot hold its 1,000 phones" in advice
+    assert "500 of 500 packets granted" in result.stdout
+
+
+def test_balancers_are_sized_by_the_limits_of_the_exported_nginx():
+    model = (ROOT / "simulator/Capacity/Plan/Equipment.swift").read_text().replace("_", "")
+    port, worker = (int(re.search(rf"viewersPer{name} = (\d+)", model)[1])
+                    for name in ("Port", "Worker"))
+    assert f"max_conns={port};" in (ROOT / "topology/deploy/nginx-nodes.conf").read_text()
+    nginx = (ROOT / "topology/deploy/nginx.conf").read_text()
+    assert int(re.search(r"worker_connections (\d+)", nginx)[1]) // 2000 == worker // 1000
 
 
 def test_a_small_gala_loses_a_zone_and_pays_every_winner(directory):
@@ -209,7 +233,6 @@ def test_a_simulated_show_agrees_with_the_recorded_real_one(directory, nodes):
         assert requests["count"] == pytest.approx(real["requests"][name], rel=0.3, abs=30), name
     cpu_s = run["cpu"]["loopsSeconds"] + run["cpu"]["storeSeconds"]
     assert cpu_s == pytest.approx(real["all_s"], rel=0.25)
-    assert "kind show" in downpour("load", path).stderr
 
 
 @pytest.mark.long

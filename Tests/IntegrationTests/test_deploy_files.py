@@ -132,8 +132,11 @@ def test_regions_get_their_hosts_zones_names_and_a_local_rain(directory):
 
 def test_the_capacity_model_follows_the_regions_of_the_pool_file(directory):
     assert downpour("init", directory, "--regions", "east,west").returncode == 0
-    scenario, pools = directory / "scenario.yaml", directory / "pools.yaml"
-    scenario.write_text(scenario.read_text().replace("users: 40k", "users: 400"))
+    show, pools = directory / "scenario.yaml", directory / "pools.yaml"
+    (scenario := directory / "rain.yaml").write_text(
+        "kind: capacity\nname: r\ntopology: topology.yaml\npool-file: pools.yaml\n"
+        "pools: [{name: rain, users: 400, arrivals: {reaction: 1ms}}]\n")
+    assert yaml.safe_load(show.read_text())["show"]["pools"][0]["regions"] == "all"
 
     def crossed():
         report = downpour("simulate", "capacity", scenario, "--no-range").stdout

@@ -164,9 +164,8 @@ def test_only_health_checks_and_metrics_are_in_clear(cluster, directory, request
     admin = ("--admin", f"{host}:7603")
     eventually(lambda: "2 of 2 nodes are healthy" in run("cluster", "status", *admin), 60)
     eventually(lambda: run("pool", "apply", home / "pools.yaml", *admin), 60)
-    load = downpour("load", home / "scenario.yaml", "--users", 20, "--resp",
-                    f"{host}:7601,{other}:7601", env=env)
-    assert "granted 10, soldout 10" in load.stdout, load.stdout + load.stderr
+    load = downpour("load", home / "scenario.yaml", "--viewers", 20, env=env)
+    assert "10 × granted" in load.stdout, load.stdout + load.stderr
     eventually(lambda: "journals of 2 of 2 nodes" in run("audit", *admin), 60)
     stranger = downpour("cluster", "status", *admin, env={"DOWNPOUR_ADMIN_TOKEN": token})
     assert stranger.returncode == 77 and "DOWNPOUR_CLUSTER_CA" in stranger.stderr

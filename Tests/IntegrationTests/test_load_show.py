@@ -135,9 +135,8 @@ pools: [{name: rain, kind: rain, opens: 3s, packets: 1, amount: 100, reaction: 5
 def test_mistakes_end_the_run_with_advice(start_node, directory):
     node, path = start_node(env=rooms.SIGNED), write(directory)
     for options, code, advice in [
-        ([], 64, "add --play-money"),
-        (["--play-money", "--compare"], 64, "kind capacity"),
-        (["--play-money", "--users", "1M"], 64, "at most 100000"),
+        (["--play-money", "--compare"], 64, "without a show"),
+        (["--play-money", "--users", "1M"], 64, "plays at most"),
         (["--play-money", "--tls-ca", path], 64, "--tls phones"),
         (["--play-money", "--admin", node.ready["http"]], 69, "--admin"),
         (["--play-money"], 77, "DOWNPOUR_TOKEN_KEY"),

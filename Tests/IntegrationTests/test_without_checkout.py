@@ -42,11 +42,14 @@ def test_the_commands_that_init_prints_run_a_cluster(directory):
 
     try:
         simulate, wait, load, audit = rest[len(nodes) :]
-        assert len(nodes) == 3 and run(simulate).returncode == 0
+        assert len(nodes) == 3 and run(simulate + " --viewers 500").returncode == 0
         eventually(lambda: run(wait.removeprefix("until ").split(";")[0]).returncode == 0, 60)
         # Its latencies depend on the machine.
-        loaded = run(load + " --users 200 --json")
-        assert loaded.returncode in (0, 1) and json.loads(loaded.stdout), loaded
+        loaded = run(load + " --viewers 200 --json")
+        assert loaded.returncode in (0, 1), loaded
+        report = json.loads(loaded.stdout)
+        assert all(check["holds"] for check in report["checks"]), report
+        assert "--play-money" in report["differences"][0] and "gift.send" not in report["requests"]
         eventually(lambda: json.loads(run(audit + " --json").stdout)["claims"] == 100)
         assert "journals of 3 of 3 nodes" in run(audit).stdout and run(audit).returncode == 0
     finally:
@@ -85,11 +88,11 @@ def test_the_examples_and_the_calibration_are_in_the_program(directory):
         assert {path.relative_to(ROOT) for path in ROOT.glob(pattern)} <= set(written)
 
     scenario = directory / "scenario.yaml"
-    built_in = downpour("simulate", "capacity", scenario, "--json")
+    built_in = downpour("simulate", "capacity", scenario, "--viewers", 500, "--json")
     scenario.write_text(
         scenario.read_text() + "calibration: examples/simulator/calibration/default.json\n"
     )
-    named = downpour("simulate", "capacity", scenario, "--json")
+    named = downpour("simulate", "capacity", scenario, "--viewers", 500, "--json")
     assert built_in.returncode == 0 and json.loads(built_in.stdout) == json.loads(named.stdout)
 
 

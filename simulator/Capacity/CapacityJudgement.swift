@@ -42,6 +42,10 @@ public struct CapacityJudgement: Sendable {
         if unavailable > 0, scenario.replicas > 1, scenario.hasSLO {
             add("unavailable", unavailable, limit: 0, "shards")
         }
+        if let bits = scenario.bandwidth {
+            let most = results.map(\.machines.mostBitsPerSecond).max() ?? 0
+            add("bandwidth", Double(most) / 1e6, limit: Double(bits) / 1e6, "Mbit/s")
+        }
         let fullest = results.map(\.machines).max { $0.mostConnections < $1.mostConnections }
         let limit = scenario.connectionLimit
         if scenario.maxConnections != nil {

@@ -23,6 +23,7 @@ extension CapacityReport {
                 || (holds && connectionsWarning != nil)
             ? "" : holds ? " holds" : " fails"
         var html = "<div class=\"box\(style)\">" + HTML.paragraph(lead, style: "verdict")
+        if let advice { html += "<dl>\(Self.terms(advice.lines))</dl>" }
         html += afterLead.map { HTML.paragraph($0) }.joined()
         if let range { html += HTML.paragraph(range.sentence, style: "range") }
         html += warnings.map { HTML.paragraph($0, style: "warning") }.joined()
@@ -42,8 +43,8 @@ extension CapacityReport {
 
     private func card(_ need: CapacityPlan.Need) -> String {
         var html = HTML.paragraph("Needed " + Self.purpose(need))
-        if let needed = need.nodes {
-            html += HTML.paragraph(Text.count(needed, "node"), style: "answer")
+        if let needed = need.nodes, let size = Self.size(need) {
+            html += HTML.paragraph(size, style: "answer")
             html += HTML.paragraph(comparison(needed), style: "small")
         } else {
             html += HTML.paragraph(shortfall(of: need), style: advice == nil ? "answer" : "small")
@@ -59,7 +60,7 @@ extension CapacityReport {
     private var planSection: String {
         let charts = planCharts
         guard !charts.isEmpty else { return "" }
-        let objectives = objectives.filter { $0.name != "connections" }
+        let objectives = objectives.filter { !$0.isOfMachine }
         var rows = [["nodes", "lost", "SLO"] + objectives.map(\.name) + ["peak CPU", "seed"]]
         for need in needs {
             for trial in need.trials {
@@ -84,6 +85,7 @@ extension CapacityReport {
         var html = "<h2>Latency with \(Text.count(nodes, "node"))</h2>"
         // The last column is the digest, which does not help a reader of the page.
         html += latencyChart.html + HTML.table(replicationRows.map { Array($0.dropLast()) })
+        html += HTML.paragraph(Self.replicationNote, style: "small")
         guard replications.count > 1 else { return html }
         html += HTML.table(meanRows)
         return html
@@ -108,12 +110,14 @@ extension CapacityReport {
         return html
     }
 
+    private static func terms(_ entries: [Entry]) -> String {
+        entries.map { "<dt>\(HTML.escaped($0.name))</dt><dd>\(HTML.escaped($0.value))</dd>\n" }
+            .joined()
+    }
+
     private var assumptionSection: String {
-        let entries: [String] = assumptions.map {
-            "<dt>\(HTML.escaped($0.name))</dt><dd>\(HTML.escaped($0.value))</dd>\n"
-        }
         return """
-            <h2>Assumptions</h2><dl>\(entries.joined())\
+            <h2>Assumptions</h2><dl>\(Self.terms(assumptions))\
             <dt>replay</dt><dd><code>\(HTML.escaped(replay))</code></dd></dl>
 
             """

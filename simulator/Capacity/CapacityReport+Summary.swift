@@ -22,11 +22,19 @@ extension CapacityReport {
         let impact = replications[0].lossImpact
         let money = replications[0].settlement.sentence(
             isWhole: impact?.shardsWithoutCopy ?? 0 == 0)
-        return [impact?.sentence, money, replications[0].show?.sentence].compactMap { $0 }
+        // The advice has already described a loss that the plan chose.
+        return [
+            outgrownNodes == nil ? impact?.sentence : nil, money, replications[0].show?.sentence,
+        ].compactMap { $0 }
+    }
+
+    static func size(_ need: CapacityPlan.Need) -> String? {
+        need.nodes.map { (need.isUpperBound == true ? "at most " : "") + Text.count($0, "node") }
     }
 
     /// Compares a need with the scenario's nodes.
     func comparison(_ needed: Int) -> String {
+        let nodes = outgrownNodes ?? nodes
         if needed == nodes { return "as many as the scenario has" }
         let difference = Text.grouped(Int64(abs(needed - nodes)))
         return "\(difference) \(needed > nodes ? "more" : "fewer") than the scenario's \(nodes)"
@@ -35,6 +43,9 @@ extension CapacityReport {
     /// Says why no count is enough, or why a count is higher than the CPUs need.
     func explanations(_ need: CapacityPlan.Need) -> [String] {
         guard let needed = need.nodes else { return need.causes.filter { !causes.contains($0) } }
+        if need.isUpperBound == true {
+            return ["Fewer were not tried, since they would not lower the advice."]
+        }
         if let connected = advice?.forConnections, connected > needed,
             need.losses == needs.last?.losses
         {
@@ -55,7 +66,7 @@ extension CapacityReport {
         return
             "Each count is the smallest that kept the SLO with one seed, with a CPU for each event "
             + "loop and without a reserve." + (loss ?? "")
-            + (replications[0].lossImpact == nil
+            + (needs.first?.ownLosses == nil
                 ? ""
                 : " These counts leave out the scenario's own `losses`, but the advice has them.")
     }
@@ -142,6 +153,10 @@ extension CapacityReport {
         return rows
     }
 
+    static let replicationNote =
+        "Unserved users went without although their pool had enough for them. Stranded units are "
+        + "those that stayed on living nodes while such users were refused."
+
     var meanRows: [[String]] {
         var rows = [["over \(replications.count) runs", "mean", "95 % confidence"]]
         for figure in overReplications {
@@ -155,11 +170,11 @@ extension CapacityReport {
     static func assumptions(
         _ scenario: CapacityScenario, _ calibration: Calibration, _ result: CapacityResult
     )
-        -> [Assumption]
+        -> [Entry]
     {
-        var all: [Assumption] = []
+        var all: [Entry] = []
         func add(_ name: String, _ value: String) {
-            all.append(Assumption(name: name, value: value))
+            all.append(Entry(name: name, value: value))
         }
         func list(_ items: [String]) -> String {
             let more = items.count > 10 ? "; and \(items.count - 10) more" : ""
@@ -285,6 +300,9 @@ extension CapacityReport {
 }
 
 extension CapacityReport.Judged {
+    /// True for a limit of the machines, which a plan meets without a search.
+    var isOfMachine: Bool { name == "connections" || name == "bandwidth" }
+
     /// A value of this objective, with its unit.
     func text(_ value: Double) -> String { "\(Text.number(value)) \(unit)" }
 }
@@ -296,7 +314,8 @@ extension CapacityReport.Pool {
         let noun = isSale ? "unit" : "packet"
         var stock =
             "\(Text.grouped(granted)) of \(Text.count(packets, noun)) \(isSale ? "reserved" : "granted")"
-        if stranded > 0 { stock += ", \(Text.grouped(stranded)) left over" }
+        let left = packets - Int64(granted) - quarantined
+        if left > 0 { stock += ", \(Text.grouped(left)) left over" }
         if quarantined > 0 { stock += ", \(Text.grouped(quarantined)) on lost nodes" }
         let replies: [String] = answers.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
             .map { "\(Text.grouped($0.value)) \($0.key.lowercased())" }

@@ -2,7 +2,7 @@ extension CapacityReport {
     /// The report for a terminal. It begins with the advice or the verdict, and the warnings follow.
     public var text: String {
         var sections: [[String]] = [
-            [lead] + afterLead.flatMap { Text.wrapped($0) }
+            [lead] + Self.listed(advice?.lines ?? []) + afterLead.flatMap { Text.wrapped($0) }
                 + warnings.flatMap { Text.wrapped($0, prefix: "Warning: ") },
             causes.flatMap { Text.wrapped($0, prefix: "- ") },
         ]
@@ -11,7 +11,7 @@ extension CapacityReport {
         sections.append(planLines)
         sections.append(["\(scenario): \(headline)"])
         if !objectives.isEmpty { sections.append(Self.aligned(objectiveRows)) }
-        sections.append(Self.aligned(replicationRows))
+        sections.append(Self.aligned(replicationRows) + Text.wrapped(Self.replicationNote))
         if replications.count > 1 { sections.append(Self.aligned(meanRows)) }
         sections.append(["Machines"] + Self.aligned(machineRows) + Text.wrapped(machineNote))
         sections.append(Text.wrapped(bottleneckSentence) + busiestNodeLines)
@@ -20,14 +20,15 @@ extension CapacityReport {
             sections.append(
                 [pool.title] + pool.sentences.flatMap { Text.wrapped($0, prefix: "  ") })
         }
-        let assumed: [String] = assumptions.flatMap {
-            Text.wrapped($0.value, prefix: "  " + Text.left($0.name, 13))
-        }
-        sections.append(["Assumptions"] + assumed)
+        sections.append(["Assumptions"] + Self.listed(assumptions))
         sections.append(contradictions)
         sections.append(["replay: \(replay)"])
         return sections.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") }
             .joined(separator: "\n\n")
+    }
+
+    private static func listed(_ entries: [Entry]) -> [String] {
+        entries.flatMap { Text.wrapped($0.value, prefix: "  " + Text.left($0.name, 13)) }
     }
 
     private static func aligned(_ rows: [[String]]) -> [String] {
@@ -44,7 +45,7 @@ extension CapacityReport {
             if need.losses > 0 {
                 lines += ["", "\(Self.label(losses: need.losses)) at the worst moment"]
             }
-            let answer = need.nodes.map { "\(Text.count($0, "node")), \(comparison($0))" }
+            let answer = Self.size(need).map { "\($0), \(comparison(need.nodes ?? 0))" }
             lines.append(
                 "  \(Self.purpose(need)): \(answer ?? shortfall(of: need).lowercased())")
             for cause in explanations(need) {

@@ -10,11 +10,15 @@ public struct CapacityReport: Codable, Sendable {
     /// The file, as it was named.
     public var file: String
     public var nodes: Int
+    /// The scenario's own nodes, if they cannot hold its phones and the report is of a larger cluster.
+    public var outgrownNodes: Int?
     public var users: UInt64
     public var calibration: Source
     public var holds: Bool
     /// Whether the SLO holds, in words.
     public var verdict: String
+    /// Ends the first line; empty if the scenario has phones.
+    var phonesCaveat: String
     public var objectives: [Judged]
     public var replications: [Replication]
     public var overReplications: [Figure]
@@ -23,7 +27,7 @@ public struct CapacityReport: Codable, Sendable {
     public var bottleneck: String
     /// Why the SLO does not hold, and what would help. Empty if it holds.
     public var causes: [String]
-    public var assumptions: [Assumption]
+    public var assumptions: [Entry]
     /// Reasons to doubt the result.
     public var warnings: [String]
     /// When the scenario's own losses happen.
@@ -55,7 +59,8 @@ public struct CapacityReport: Codable, Sendable {
         public var commit: String
     }
 
-    public struct Assumption: Codable, Sendable {
+    /// A line of a list of named facts.
+    public struct Entry: Codable, Sendable {
         public var name: String
         public var value: String
     }
@@ -201,7 +206,7 @@ extension CapacityReport {
         let seeds = results.count > 1 ? " --replications \(results.count)" : ""
         replay = "downpour simulate capacity \(file) --seed \(first.seed)\(seeds)"
         (machines, connectionsWarning) = (first.machines, judgement.misfit.map { $0 + "." })
-        verdict = judgement.sentence
+        (verdict, phonesCaveat) = (judgement.sentence, scenario.phonesCaveat)
         if let plan { add(plan: plan, of: scenario) }
         if results.count > 1, scenario.hasSLO {
             verdict += " That is the upper end of the confidence interval of \(results.count) runs."

@@ -69,7 +69,7 @@ public struct CapacityResult: Sendable {
         public var waited: UInt64
         public var waitP99Ns: UInt64
         public var waitMostNs: UInt64
-        /// Units in slices that live, and that nobody will come for.
+        /// Units that stayed on living nodes although users who asked for them went without.
         public var stranded: Int64
         /// Units in the slices of lost nodes.
         public var quarantined: Int64
@@ -258,6 +258,7 @@ extension CapacityRun {
             + pools[index].outcomes[Int(Outcome.reserved.rawValue)]
             + pools[index].outcomes[Int(Outcome.repeat.rawValue)] + drawn
         let possible = min(pool.users, UInt64(pool.packets))
+        let unserved = possible > happy ? possible - happy : 0
         return CapacityResult.PoolResult(
             name: pool.name, layoutSlices: cluster.layout(of: pool)?.slices.shards.count,
             users: pool.users, packets: pool.packets, granted: granted,
@@ -266,8 +267,8 @@ extension CapacityRun {
             waitP99Ns: pools[index].waits.totalCount > 0
                 ? pools[index].waits.valueAtPercentile(99) : 0,
             waitMostNs: pools[index].waits.totalCount > 0 ? pools[index].waits.maxRecorded : 0,
-            stranded: left - books.lost, quarantined: books.lost,
-            unserved: possible > happy ? possible - happy : 0)
+            stranded: min(left - books.lost, Int64(unserved)), quarantined: books.lost,
+            unserved: unserved)
     }
 
     /// Sums up the event loops of a node. Peaks are those of its busiest loop.

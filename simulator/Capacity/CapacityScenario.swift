@@ -34,6 +34,8 @@ public struct CapacityScenario: Sendable, Hashable {
     public var maxWaitNs: UInt64 = 2_000_000_000
     /// The nodes' `--max-connections`. The SLO includes it only if the scenario names it.
     public var maxConnections: Int?
+    /// The bits a second that one machine can send. The SLO includes it if the scenario names it.
+    public var bandwidth: Int?
     /// The nodes' `--room-viewer-bytes`; nil for no limit.
     public var viewerBytes: Int? = RoomSettings().viewerBytesPerSecond
     public var entry = Entry.random
@@ -76,6 +78,12 @@ public struct CapacityScenario: Sendable, Hashable {
 
     public var users: UInt64 { pools.reduce(0) { $0 + $1.users } }
     public var loops: Int { nodes * cores }
+    /// False if all requests come over the shared connections of back ends or proxies.
+    var hasPhones: Bool { entrance.connections == .each || !rooms.isEmpty }
+    /// Ends a report's first line, so that no reader takes its figures for an audience's.
+    public var phonesCaveat: String {
+        hasPhones ? "" : " This scenario has no phones; for an audience, give it a `show`."
+    }
     var lostNodes: Int { losses.reduce(0) { $0 + size(of: $1) } }
     /// A region holds all copies of its shards.
     var fewestInZone: Int { regions.isEmpty ? 1 : replicas }
@@ -323,6 +331,9 @@ public struct CapacityScenario: Sendable, Hashable {
             guard audience.work <= Double(Self.usersLimit) else {
                 return "the show has more than \(Self.usersLimit) requests; shorten its duration"
             }
+        }
+        guard bandwidth == nil || entrance.hasStandingPhones else {
+            return "bandwidth is judged only for phones on WebSockets; add a show, or remove it"
         }
         guard !pools.isEmpty || audience != nil, pools.count <= 1_000 else {
             return "pools must be 1 to 1000"

@@ -34,11 +34,33 @@ public struct CapacityFile: Sendable {
     /// The calibration's path, beside the scenario's; nil where the file names none.
     public var calibration: String?
 
+    /// The show that `downpour load` plays for a scenario, under the scenario's SLO; nil without a
+    /// `show`. Nothing else of the scenario is read.
+    public static func show(
+        _ root: StrictValue, load: (String) throws -> String?
+    ) throws(StrictYAMLError) -> ShowScenario? {
+        guard let value = root.field("show") else { return nil }
+        let name = try root.field("name")?.title() ?? "show"
+        let simulated = try SimulatedShow(value, name: name, load: load)
+        guard simulated.hasPools else {
+            throw value.error(
+                "`downpour load` plays only a show that has its own pools; move them here")
+        }
+        var show = simulated.show
+        if let slo = root.field("slo") {
+            var limits = CapacityScenario(name: name, nodes: 1, shards: 1, pools: [])
+            try slo.map(readSLO, into: &limits)
+            (show.objectives, show.mostUnserved) = (limits.objectives, limits.mostUnserved)
+        }
+        return show
+    }
+
     /// - Parameters:
+    ///   - viewers: replaces the number of the show's viewers. The pools follow in proportion.
     ///   - load: the text of a file that the scenario names; nil where it cannot be read.
     ///   - loadPools: the pools of the pool file that it names.
     public static func read(
-        _ root: StrictValue, load: (String) throws -> String?,
+        _ root: StrictValue, viewers: Int? = nil, load: (String) throws -> String?,
         loadPools: (String) throws -> [DeclaredPool] = { _ in [] }
     ) throws(StrictYAMLError) -> CapacityFile {
         try root.map { (map) throws(StrictYAMLError) in
@@ -60,18 +82,31 @@ public struct CapacityFile: Sendable {
             if regions == nil, map.optional("zones") == nil { regions = files.regions }
             let regionNames = regions?.map(\.name) ?? []
             var show: SimulatedShow?
-            if let value = map.optional("show") { show = try SimulatedShow(value, load: load) }
-            var scenario = CapacityScenario(name: name, nodes: nodes, shards: shards, pools: [])
-            if let show, show.isFile {
-                if let own = map.optional("pools") {
-                    throw own.error("the show's file has the pools; remove them here")
+            if let value = map.optional("show") {
+                show = try SimulatedShow(value, name: name, load: load)
+            }
+            var scale = 1.0
+            if let viewers {
+                guard let written = show?.show.viewers else {
+                    throw map.error(
+                        "--viewers needs a scenario with a show, such as `downpour init` writes")
                 }
-                scenario.pools = show.pools(nodes: nodes)
+                scale = Double(viewers) / Double(written)
+                show?.scale(toViewers: viewers)
+            }
+            var scenario = CapacityScenario(name: name, nodes: nodes, shards: shards, pools: [])
+            if let show, show.hasPools {
+                if let own = map.optional("pools") {
+                    throw own.error("the show has the pools; remove them here")
+                }
+                scenario.pools = show.pools(nodes: nodes, regions: regionNames.count)
                 for pool in scenario.pools { try check(pool, in: map) }
             } else {
                 scenario.pools = try map.required("pools").list { (pool) throws(StrictYAMLError) in
                     try files.completing(pool).map { (map) throws(StrictYAMLError) in
-                        try readPool(&map, regionNames, nodes: nodes, isReal: files.areNamed, load)
+                        try readPool(
+                            &map, regionNames, nodes: nodes, isReal: files.areNamed, scale: scale,
+                            load)
                     }
                 }
             }
@@ -116,6 +151,7 @@ public struct CapacityFile: Sendable {
         }
         if let value = map.optional("max-wait") { scenario.maxWaitNs = try value.durationNs() }
         scenario.maxConnections = try map.optional("max-connections")?.count(in: 1...100_000_000)
+        scenario.bandwidth = try map.optional("bandwidth")?.count(in: 1_000_000...1_000_000_000_000)
         if let value = map.optional("room-viewer-bytes") {
             scenario.viewerBytes =
                 try value.text() == "off" ? nil : value.count(in: 512...(1 << 30))
@@ -255,9 +291,11 @@ public struct CapacityFile: Sendable {
         return payments
     }
 
-    /// - Parameter isReal: true if the pool has a node's default durability and `REGIONS`.
+    /// - Parameters:
+    ///   - isReal: true if the pool has a node's default durability and `REGIONS`.
+    ///   - scale: multiplies its users, its units, and a rain's money.
     private static func readPool(
-        _ map: inout StrictMap, _ regions: [String], nodes: Int, isReal: Bool,
+        _ map: inout StrictMap, _ regions: [String], nodes: Int, isReal: Bool, scale: Double,
         _ load: (String) throws -> String?
     ) throws(StrictYAMLError) -> CapacityScenario.Pool {
         let isSale = try map.required("kind").choice(PoolWord.self) == .sale
@@ -279,6 +317,15 @@ public struct CapacityFile: Sendable {
             packets: Int64(try packets.count(in: 1...Int(Limits.unitsPerPool))),
             amountFen: try map.required(isSale ? "price" : "amount").fen(),
             slices: 1, arrivals: times)
+        if scale != 1 {
+            func scaled(_ value: Int64) -> Int64 {
+                max(1, Int64(min(Double(value) * scale, 9e18).rounded()))
+            }
+            pool.users = UInt64(
+                min(scaled(Int64(clamping: count)), Int64(CapacityScenario.usersLimit) + 1))
+            pool.packets = scaled(pool.packets)
+            if !isSale { pool.amountFen = scaled(pool.amountFen) }
+        }
         try readRules(&map, &pool, isSale: isSale)
         if isReal { pool.regionShares = nil }
         if let value = map.optional("regions") { pool.regionShares = try readShares(value) }
@@ -316,6 +363,9 @@ public struct CapacityFile: Sendable {
     {
         guard !pool.isSale || pool.durability != .memory else {
             throw map.error("the sale \(pool.name) must be journal or replicated")
+        }
+        guard pool.packets <= Limits.unitsPerPool else {
+            throw map.error("\(pool.name) exceeds the limit of \(Limits.unitsPerPool) units")
         }
         guard pool.isSale || pool.amountFen >= pool.packets else {
             throw map.error(
@@ -489,6 +539,12 @@ public struct CapacityFile: Sendable {
 }
 
 extension StrictValue {
+    /// One value of a map, whatever its other keys are.
+    public func field(_ key: String) -> StrictValue? {
+        guard case .map(let fields) = content else { return nil }
+        return fields.first { $0.key == key }.map(child)
+    }
+
     /// As `map`, for what goes into something that is there already.
     fileprivate func map<Target>(
         _ read: (inout StrictMap, inout Target) throws(StrictYAMLError) -> Void,

@@ -13,12 +13,7 @@ public enum ShowFile {
         try root.map { (map) throws(StrictYAMLError) in
             _ = try map.required("kind").choice(ScenarioKind.self)
             let name = try map.required("name").title()
-            var show = try viewers(&map, name: name, most: ShowScenario.mostViewers)
-            if let value = map.optional("seed") { show.seed = try value.count() }
-            if let value = map.optional("pools") { show.pools = try pools(value, of: show) }
-            if let value = map.optional("mix") {
-                show.mix = try mix(value, of: show, hasOwnPools: true)
-            }
+            var show = try read(&map, name: name, isComplete: true)
             try map.optional("slo")?.map { (slo) throws(StrictYAMLError) in
                 try readSLO(&slo, into: &show)
             }
@@ -26,24 +21,30 @@ public enum ShowFile {
         }
     }
 
-    /// The viewers and the mix of a capacity scenario, which has the pools itself.
-    static func readAudience(_ map: inout StrictMap) throws(StrictYAMLError) -> ShowScenario {
-        var show = try viewers(&map, name: "", most: 100_000_000)
-        if let value = map.optional("mix") {
-            show.mix = try mix(value, of: show, hasOwnPools: false)
-        }
-        return show
-    }
-
-    private static func viewers(
-        _ map: inout StrictMap, name: String, most: Int
+    /// Reads the keys that a show's file shares with a capacity scenario's `show`.
+    ///
+    /// - Parameter isComplete: false if the capacity scenario has the pools. Without `join`, all
+    ///   viewers are then in the room beforehand.
+    static func read(
+        _ map: inout StrictMap, name: String, isComplete: Bool
     ) throws(StrictYAMLError) -> ShowScenario {
         let durationNs = try time(map.required("duration"), secondNs...longestNs, "1s to 6h")
         var show = ShowScenario(
-            name: name, viewers: try map.required("viewers").count(in: 1...most),
+            name: name,
+            viewers: try map.required("viewers").count(in: 1...ShowScenario.mostViewers),
             durationNs: durationNs)
-        if let value = map.optional("join") { show.joinNs = try moment(value, of: show) }
+        if let value = map.optional("join") {
+            show.joinNs = try moment(value, of: show)
+        } else if !isComplete {
+            show.presentShare = 1
+        }
+        if let value = map.optional("present") { show.presentShare = try value.ratio() }
         if let value = map.optional("page") { show.followsPage = try value.bool() }
+        if let value = map.optional("seed") { show.seed = try value.count() }
+        if let value = map.optional("pools") { show.pools = try pools(value, of: show) }
+        if let value = map.optional("mix") {
+            show.mix = try mix(value, of: show, hasOwnPools: isComplete)
+        }
         return show
     }
 
@@ -122,6 +123,10 @@ public enum ShowFile {
         if let value = map.optional("share") { pool.share = try value.ratio() }
         if let value = map.optional("reaction") { pool.reaction = try value.distribution() }
         pool.slices = try map.optional("slices")?.count(in: 1...4_096)
+        if let value = map.optional("regions") {
+            guard RegionRule.isAll(try value.text()) else { throw value.unexpected("must be all") }
+            pool.isRegional = true
+        }
         pool.durability =
             try map.optional("durability")?.choice(CapacityFile.DurabilityWord.self).rawValue
         if let value = map.optional("draw") {

@@ -2,7 +2,7 @@ public import CapacitySimulator
 public import Simulator
 
 /// A live show that `downpour load` plays: one room, its viewers' habits, and its rains and sales.
-/// Times count from the first viewer's arrival.
+/// Times count from the show's beginning.
 public struct ShowScenario: Sendable {
     /// A request that viewers can repeat throughout a show.
     public enum Activity: String, Sendable, CaseIterable {
@@ -57,6 +57,8 @@ public struct ShowScenario: Sendable {
         public var taps = 1
         public var limit = 1
         public var isFunded = false
+        /// True if each region serves its own viewers. Only simulated viewers have regions.
+        public var isRegional = false
         public var drawSeconds: UInt64?
         /// Nil leaves these to the cluster.
         public var slices: Int?
@@ -64,7 +66,7 @@ public struct ShowScenario: Sendable {
         public var payments = Payments()
     }
 
-    public static let mostViewers = 100_000
+    public static let mostViewers = 100_000_000
 
     /// The periods of the two lists are the page's. All else is an assumption about people.
     public static let defaultMix: [Activity: Habit] = [
@@ -78,7 +80,9 @@ public struct ShowScenario: Sendable {
     public var name: String
     public var viewers: Int
     public var durationNs: UInt64
-    /// Viewers arrive evenly over this time.
+    /// The share of the viewers who are in the room when the show begins.
+    public var presentShare = 0.0
+    /// The others arrive evenly over this time.
     public var joinNs: UInt64
     public var seed: UInt64 = 1
     /// True if phones also send the reads and pings that the page and its client send unasked.
@@ -95,11 +99,45 @@ public struct ShowScenario: Sendable {
         (self.durationNs, joinNs) = (durationNs, durationNs / 4)
     }
 
+    public var present: Int { Int(Double(viewers) * presentShare) }
+
     public var hasGifts: Bool { mix[.gift]?.share ?? 0 > 0 }
 
     /// True if the show creates money in the cluster's wallets, or paid orders.
     public var movesMoney: Bool {
         hasGifts || pools.contains { $0.isFunded || ($0.kind == .sale && $0.payments.share > 0) }
+    }
+
+    /// The same show without gifts, funding and payments.
+    public var withoutMoney: ShowScenario {
+        var show = self
+        show.mix[.gift]?.share = 0
+        for index in pools.indices {
+            (show.pools[index].isFunded, show.pools[index].payments.share) = (false, 0)
+        }
+        return show
+    }
+
+    /// When a viewer who is not present arrives; 0 for the others.
+    ///
+    /// - Parameter place: the viewer's place among all, from 0 to 1.
+    public func arrivalNs(place: Double) -> UInt64 {
+        place <= presentShare
+            ? 0 : UInt64(Double(joinNs) * (place - presentShare) / (1 - presentShare))
+    }
+
+    /// The same show after a lead-in, in which habits that begin with the show are already kept.
+    public func delayed(byNs ns: UInt64) -> ShowScenario {
+        var show = self
+        show.durationNs += ns
+        for index in pools.indices { show.pools[index].opensNs += ns }
+        show.mix = mix.mapValues { habit in
+            var habit = habit
+            if habit.fromNs > 0 { habit.fromNs += ns }
+            if habit.untilNs < .max { habit.untilNs += ns }
+            return habit
+        }
+        return show
     }
 
     /// The same show for another number of viewers, with units and rains' totals in proportion.
@@ -108,7 +146,8 @@ public struct ShowScenario: Sendable {
         var show = self
         show.viewers = count
         for (index, pool) in pools.enumerated() {
-            let units = max(1, pool.units * Int64(count) / Int64(viewers))
+            let units = max(
+                1, Int64(clamping: Int128(pool.units) * Int128(count) / Int128(viewers)))
             show.pools[index].units = units
             guard pool.kind == .rain else { continue }
             show.pools[index].fen = Int64(

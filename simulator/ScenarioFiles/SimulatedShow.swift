@@ -3,21 +3,21 @@ import EdgeTypes
 import Simulator
 import StrictYAML
 
-/// The `show` of a capacity scenario: a file that `downpour load` plays, or only an audience.
+/// The `show` of a capacity scenario: a show's file, or a map of its keys.
 struct SimulatedShow {
-    private let show: ShowScenario
-    /// False if the viewers are in the room beforehand.
-    private let hasArrivals: Bool
+    private(set) var show: ShowScenario
     /// True if the show brings its own pools.
-    let isFile: Bool
+    let hasPools: Bool
 
     private static let windowNs: UInt64 = 50_000_000
 
-    init(_ value: StrictValue, load: (String) throws -> String?) throws(StrictYAMLError) {
-        isFile = !value.isMap
-        guard isFile else {
-            (show, hasArrivals) = try value.map { (map) throws(StrictYAMLError) in
-                (try ShowFile.readAudience(&map), map.optional("join") != nil)
+    init(_ value: StrictValue, name: String, load: (String) throws -> String?)
+        throws(StrictYAMLError)
+    {
+        guard !value.isMap else {
+            (show, hasPools) = try value.map { (map) throws(StrictYAMLError) in
+                let hasPools = map.optional("pools") != nil
+                return (try ShowFile.read(&map, name: name, isComplete: hasPools), hasPools)
             }
             return
         }
@@ -29,14 +29,16 @@ struct SimulatedShow {
         guard try ScenarioKind.of(root) == .show else {
             throw value.error("\(path) is not of kind show")
         }
-        (show, hasArrivals) = (try ShowFile.read(root), true)
+        (show, hasPools) = (try ShowFile.read(root), true)
     }
+
+    mutating func scale(toViewers count: Int) { show = show.scaled(toViewers: count) }
 
     /// Gives a scenario the viewers, and the show's entrance and SLO as defaults.
     func apply(to scenario: inout CapacityScenario) {
         scenario.audience = Audience(
-            viewers: show.viewers, durationNs: show.durationNs,
-            joinNs: hasArrivals ? show.joinNs : nil, followsPage: show.followsPage,
+            viewers: show.viewers, present: show.present, durationNs: show.durationNs,
+            joinNs: show.joinNs, followsPage: show.followsPage,
             habits: Audience.Call.allCases.compactMap(habit))
         scenario.entrance = Entrance(via: .websocket, connections: .each, hasTokens: true)
         scenario.entrance.routedShare = 1
@@ -58,17 +60,18 @@ struct SimulatedShow {
     }
 
     /// The pools that get a tap. Each tap counts as one user.
-    func pools(nodes: Int) -> [CapacityScenario.Pool] {
+    func pools(nodes: Int, regions: Int) -> [CapacityScenario.Pool] {
         show.pools.compactMap { plan in
             guard let taps = taps(on: plan) else { return nil }
             let draw = plan.drawSeconds.map { DrawRule(roundMs: Int64($0) * 1_000, rounds: 1) }
             let automatic = PoolDefinition.automaticSlices(
-                units: plan.units, draw: draw, nodes: nodes, regions: 0)
+                units: plan.units, draw: draw, nodes: nodes, regions: plan.isRegional ? regions : 0)
             var pool = CapacityScenario.Pool(
                 name: plan.name, users: taps.total, packets: plan.units, amountFen: plan.fen,
                 slices: plan.slices.map(UInt32.init) ?? automatic, arrivals: .recorded(taps))
             (pool.opensNs, pool.draw, pool.isFunded) = (plan.opensNs, draw, plan.isFunded)
-            (pool.hasAutomaticSlices, pool.regionShares) = (plan.slices == nil, nil)
+            pool.hasAutomaticSlices = plan.slices == nil
+            pool.regionShares = plan.isRegional ? [] : nil
             pool.tapsPerViewer = min(plan.taps, plan.limit)
             pool.kind = plan.kind == .sale ? .stock : .spread
             pool.durability =
@@ -86,7 +89,8 @@ struct SimulatedShow {
         let tappers = UInt64((Double(show.viewers) * pool.share).rounded())
         var counts: [UInt64] = []
         for viewer in 0..<tappers {
-            var afterNs = max(pool.opensNs, show.joinNs * viewer / tappers) - pool.opensNs
+            let arrivalNs = show.arrivalNs(place: Double(viewer) / Double(tappers))
+            var afterNs = max(pool.opensNs, arrivalNs) - pool.opensNs
             for tap in 0..<UInt64(min(pool.taps, pool.limit)) {
                 afterNs += min(
                     lengthNs, pool.reaction.sampleNs(random.word(.reaction, viewer, tap)))

@@ -224,7 +224,6 @@ package struct InitCommand: ParsableCommand {
     private func nextSteps(_ addresses: [NodeAddress]) -> [String] {
         guard let first = addresses.first else { return [] }
         let admin = "--admin " + StarterFiles.place(first.host, first.admin)
-        let resp = addresses.map { StarterFiles.place($0.host, $0.resp) }.joined(separator: ",")
         var lines = directory == "." ? [] : ["cd " + StarterFiles.quoted(directory)]
         lines.append("set -a; . ./secrets.env; set +a")
         lines += addresses.map(\.node).map { name in
@@ -233,7 +232,7 @@ package struct InitCommand: ParsableCommand {
         return lines + [
             "downpour simulate capacity scenario.yaml --plan",
             "until downpour cluster status \(admin); do sleep 1; done",
-            "downpour load scenario.yaml --resp \(resp)", "downpour audit \(admin)",
+            "downpour load scenario.yaml --viewers 2000", "downpour audit \(admin)",
         ]
     }
 }

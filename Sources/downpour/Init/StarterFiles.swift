@@ -111,7 +111,7 @@ enum StarterFiles {
             NewFile("accounts.txt", accounts, mode: 0o600),
             NewFile(
                 "pools.yaml", pools(thousands: thousands) + (Set(regions).count > 1 ? local : "")),
-            NewFile("scenario.yaml", scenario(thousands: thousands)),
+            NewFile("scenario.yaml", scenario(isRegional: Set(regions).count > 1)),
         ]
     }
 
@@ -164,7 +164,7 @@ enum StarterFiles {
 
     private static func pools(thousands: Int) -> String {
         """
-        # The rain that scenario.yaml plays. Put your own rains and sales here, before
+        # An example. Put your own rains and sales here, before
         # `downpour pool apply pools.yaml` creates them for real users.
         rains:
           # A rain of this size without `slices` is local: each user's own node decides the grab.
@@ -181,27 +181,45 @@ enum StarterFiles {
 
         """
 
-    private static func scenario(thousands: Int) -> String {
+    private static func scenario(isRegional: Bool) -> String {
         """
-        # Two users for each packet arrive within about nine seconds. `downpour simulate capacity`
-        # predicts the result, and `downpour load` sends the same users to a live cluster.
+        # The busiest seconds of a live show: phones in one room chat, send gifts and grab a rain.
+        #   downpour simulate capacity scenario.yaml --viewers 2M --plan --losses 1
+        # says what an audience needs, and `downpour load scenario.yaml` plays the show on a cluster.
         kind: capacity
-        name: first-rain
-        # Nodes, cores, shards and copies come from the topology, and the rain's terms from its file.
+        name: show
+        # Nodes, cores, shards and copies come from the topology.
         topology: topology.yaml
-        pool-file: pools.yaml
-        # The nodes' --max-connections. The SLO fails if a node would have more.
+        # A node's limits: its --max-connections, and the bits a second that its network can send.
         max-connections: \(ServerLimits().connections)
+        bandwidth: 5G
+        # A node's CPU time for a row of MariaDB or MySQL.
+        store: {cpu: 300ns}
 
-        pools:
-          - name: rain
-            users: \(thousands * 2)k
-            arrivals:
-              notification: {uniform: {from: 0ms, to: 8s}}
-              reaction: {log-normal: {median: 350ms, sigma: 0.5}}
+        show:
+          viewers: 10k
+          duration: 8s
+          # Most viewers are in the room already, and the others join meanwhile.
+          present: 98%
+          join: 6s
+          # These shares are assumptions. Replace them with your audience's.
+          mix:
+            room.like: {share: 30%, every: 2s}
+            chat: {share: 5%, every: 20s}
+            gift.send: {share: 3%, every: 10s}
+          pools:
+            - name: rain
+              kind: rain
+              opens: 1s
+              share: 80%
+              packets: 5k
+              amount: 25000.00 CNY
+              funded: true\(isRegional ? "\n      regions: all" : "")
 
         slo:
-          p99: 500ms
+          p50: 200ms
+          p99: 5s
+          unserved: 1%
 
         """
     }

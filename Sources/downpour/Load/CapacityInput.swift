@@ -18,7 +18,7 @@ package enum CapacityInput {
         }
     }
 
-    package static func scenario(_ root: StrictValue, path: String) throws -> (
+    package static func scenario(_ root: StrictValue, path: String, viewers: Int? = nil) throws -> (
         scenario: CapacityScenario, calibration: Calibration
     ) {
         do {
@@ -30,7 +30,7 @@ package enum CapacityInput {
                     : ""
                 throw root.error("not a capacity scenario" + advice)
             }
-            let file = try CapacityFile.read(root) {
+            let file = try CapacityFile.read(root, viewers: viewers) {
                 try StrictYAML.text(path: beside(path, $0), isLossy: true)
             } loadPools: {
                 try PoolFile.read(beside(path, $0)).map(\.declared)
@@ -52,14 +52,26 @@ package enum CapacityInput {
         }
     }
 
-    /// - Returns: nil if the scenario is not of kind `show`.
-    package static func show(_ root: StrictValue) throws -> ShowScenario? {
+    /// - Returns: nil unless the scenario is a show, or a capacity scenario with one.
+    package static func show(_ root: StrictValue, path: String) throws -> ShowScenario? {
         do {
-            return try ScenarioKind.of(root) == .show ? ShowFile.read(root) : nil
+            switch try ScenarioKind.of(root) {
+            case .show: return try ShowFile.read(root)
+            case .capacity:
+                return try CapacityFile.show(root) {
+                    try StrictYAML.text(path: beside(path, $0), isLossy: true)
+                }
+            case .faults, .regression, .room: return nil
+            }
         } catch {
             Console.note("downpour: \(error)")
             throw Exit.badInput
         }
+    }
+
+    /// The path of the topology file that a scenario names.
+    static func topology(_ root: StrictValue, path: String) -> String? {
+        (try? root.field("topology")?.text()).map { beside(path, $0) }
     }
 
     /// - Returns: the built-in calibration if the scenario names none.

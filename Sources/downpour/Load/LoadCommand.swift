@@ -23,7 +23,8 @@ package struct LoadCommand: ParsableCommand {
             without tokens and TLS. The scenario's links, zones and losses apply only in the \
             simulator.
 
-            A scenario of kind show plays a whole live show instead. Its phones join a room and do \
+            A scenario with a show plays that instead, with as many of its viewers as this process \
+            can. Its phones join a room and do \
             what the viewer's page does: read, like, chat, send gifts, grab, enter draws and buy.
 
             Tokens are signed with DOWNPOUR_TOKEN_KEY. HTTP without tokens needs nodes that run with \
@@ -44,14 +45,22 @@ package struct LoadCommand: ParsableCommand {
             "HOST:PORT of the nodes' HTTP listeners or their balancer, if they are used (127.0.0.1:7600)."
     )
     var http: String?
-    @Option(help: "A topology file, whose nodes are the defaults of --resp and --http.")
+    @Option(
+        help: """
+            A topology file, whose nodes are the defaults of --resp and --http. For a show, the \
+            default is the scenario's.
+            """)
     var topology: String?
     @Option(help: "With TLS: a PEM file of the authorities to trust instead of the system's.")
     var tlsCa: String?
     @Option(help: "For a show: which connections use TLS.") var tls: TLSUse?
     @Option(help: "For a show: HOST:PORT of every node's admin listener, to count forwarded grabs.")
     var admin: String?
-    @Flag(help: "Let a show create money for its gifts and funded rains. Only for a test cluster.")
+    @Flag(
+        help: """
+            Let a show create money for its gifts, funded rains and payments, which it otherwise \
+            leaves out. Only for a test cluster.
+            """)
     var playMoney = false
     @Flag(help: "Make events, which consumer groups, sinks and Redis get as real ones.")
     var feedConsumers = false
@@ -62,7 +71,8 @@ package struct LoadCommand: ParsableCommand {
     @Option(help: "With --compare: a file from `simulate calibrate` instead of the scenario's.")
     var calibration: String?
     @Option(
-        help: "Override the number of users. Packets and money are scaled with it.",
+        name: [.long, .customLong("viewers")],
+        help: "Override the number of users or viewers. Packets and money are scaled with it.",
         transform: FlagValue.unsigned) var users: UInt64?
     @Option(
         help: "The total number of shared connections. The default is the scenario's, or 50.",
@@ -83,7 +93,7 @@ package struct LoadCommand: ParsableCommand {
     private static let mostUsers: UInt64 = 10_000_000
     /// Their tokens are held in memory.
     private static let mostUsersWithTokens: UInt64 = 2_000_000
-    private static let mostWebSockets = 100_000
+    static let mostWebSockets = 100_000
 
     var respPlaces: String { get throws { try resp ?? places(\.resp) ?? "127.0.0.1:7601" } }
     var httpPlaces: String { get throws { try http ?? places(\.http) ?? "127.0.0.1:7600" } }
@@ -106,10 +116,16 @@ package struct LoadCommand: ParsableCommand {
     package func run() throws {
         do {
             let root = try CapacityInput.root(scenario)
-            if let show = try CapacityInput.show(root) { return try play(show) }
+            if let show = try CapacityInput.show(root, path: scenario) {
+                var command = self
+                if resp == nil || http == nil {
+                    command.topology = topology ?? CapacityInput.topology(root, path: scenario)
+                }
+                return try command.play(show)
+            }
             guard tls == nil, admin == nil, !playMoney else {
                 throw ValidationError(
-                    "--tls, --admin and --play-money need a scenario of kind show")
+                    "--tls, --admin and --play-money need a scenario with a show")
             }
             try load(root)
         } catch let failure as LoadFailure {
@@ -186,10 +202,6 @@ package struct LoadCommand: ParsableCommand {
 
     private func wantedScenario(_ root: StrictValue) throws -> (CapacityScenario, Calibration) {
         var (wanted, costs) = try CapacityInput.scenario(root, path: scenario)
-        guard wanted.audience == nil else {
-            throw ValidationError(
-                "only `simulate capacity` runs the key show; give `load` a file of kind show")
-        }
         if let calibration { costs = try CapacityInput.calibration(at: calibration) }
         if let users {
             guard users <= wanted.users else {

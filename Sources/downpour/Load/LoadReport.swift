@@ -99,7 +99,7 @@ struct LoadReport: Encodable {
             errorPercent: 100 * Double(run.tallies.reduce(0) { $0 + $1.failed }) / Double(users),
             doorsMs: nil)
         objectives = judgement.objectives
-        verdict = judgement.sentence
+        verdict = judgement.sentence + scenario.phonesCaveat
         checks = Self.checks(run) + Self.furtherChecks(scenario, run)
         holds = judgement.holds && checks.allSatisfy(\.holds)
     }

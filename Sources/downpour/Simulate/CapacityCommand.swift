@@ -3,6 +3,7 @@ import CLILoad
 import CLIShared
 import CapacitySimulator
 import Foundation
+import ScenarioFiles
 import Simulator
 import Synchronization
 
@@ -20,6 +21,9 @@ struct CapacityCommand: ParsableCommand {
             """)
 
     @Argument(help: "The scenario file (kind: capacity or room).") var scenario: String
+    @Option(
+        help: "The number of the show's viewers. Its pools are scaled with it.",
+        transform: FlagValue.count) var viewers: Int?
     @Option(help: "The seed of the first replication. The default is the scenario's.")
     var seed: UInt64?
     @Option(help: "The number of runs, each with the next seed.") var replications: Int?
@@ -45,6 +49,9 @@ struct CapacityCommand: ParsableCommand {
         guard replications ?? 1 >= 1, replications ?? 1 <= 1_000 else {
             throw ValidationError("--replications: 1 to 1000")
         }
+        guard (1...ShowScenario.mostViewers).contains(viewers ?? 1) else {
+            throw ValidationError("--viewers: 1 to \(ShowScenario.mostViewers)")
+        }
         guard losses >= 1, losses <= 1_000 else { throw ValidationError("--losses: 1 to 1000") }
         guard CapacityQueue(rawValue: queue) != nil else {
             throw ValidationError("--queue: ladder or heap")
@@ -59,7 +66,7 @@ struct CapacityCommand: ParsableCommand {
         AllocatorTuning.simulation.apply()
         let root = try CapacityInput.root(scenario)
         if let room = try CapacityInput.room(root) { return try run(room) }
-        let (wanted, named) = try CapacityInput.scenario(root, path: scenario)
+        let (wanted, named) = try CapacityInput.scenario(root, path: scenario, viewers: viewers)
         let calibration = try calibration.map(CapacityInput.calibration(at:)) ?? named
         let first = seed ?? wanted.seed
         let count = replications ?? wanted.replications
@@ -70,46 +77,68 @@ struct CapacityCommand: ParsableCommand {
         }
         defer { signals?.forEach { $0.cancel() } }
         let usesTwoCPUs = range && ProcessInfo.processInfo.activeProcessorCount > 1
-        // Most scenarios hold, so a second CPU begins with the run that those need.
-        let slower =
-            usesTwoCPUs && wanted.hasSLO
-            ? Self.begin { CapacityRange.runSlower(wanted, calibration: calibration, seed: first) }
-            : nil
         let queue = CapacityQueue(rawValue: queue) ?? .ladder
         let simulate: @Sendable (CapacityScenario, UInt64) -> CapacityResult = {
             $0.run(seed: $1, calibration: calibration, queue: queue) { monitor?.advance(by: $0) }
         }
+        let planner = CapacityPlan(wanted, calibration: calibration, seed: first)
+        let isOutgrown = monitor != nil && planner.isOutgrown
         let isBuiltIn = calibration == (try CapacityInput.builtInCalibration())
-        var results: [CapacityResult] = []
-        func summary() -> CapacityReport {
+        func summary(_ simulated: CapacityScenario, _ results: [CapacityResult]) -> CapacityReport {
             var report = CapacityReport(
-                wanted, file: scenario, calibration: calibration, results: results,
+                simulated, file: scenario, calibration: calibration, results: results,
                 isBuiltIn: isBuiltIn)
             if let path = self.calibration { report.replay += " --calibration \(path)" }
+            if let viewers { report.replay += " --viewers \(viewers)" }
+            if isOutgrown {
+                report.standIn(for: wanted)
+                report.replay += " --plan --losses \(plan == true ? losses : 1)"
+            }
             return report
         }
-        for number in 0..<count {
-            let result = simulate(wanted, first &+ UInt64(number))
-            results.append(result)
-            if number == 0 { monitor?.keep(summary()) }
-            Console.note("seed \(result.seed): done, \(result.events) events")
-        }
-        var report = summary()
-        monitor?.keep(report)
-        if range, wanted.hasSLO {
-            report.range = CapacityRange(
-                wanted, CapacityJudgement(wanted, results), calibration: calibration, seed: first,
-                slower: slower)
+        var results: [CapacityResult] = []
+        var report: CapacityReport?
+        if !isOutgrown {
+            // Most scenarios hold, so a second CPU begins with the run that those need.
+            let slower =
+                usesTwoCPUs && wanted.hasSLO
+                ? Self.begin {
+                    CapacityRange.runSlower(wanted, calibration: calibration, seed: first)
+                }
+                : nil
+            for number in 0..<count {
+                let result = simulate(wanted, first &+ UInt64(number))
+                results.append(result)
+                report = summary(wanted, results)
+                monitor?.keep(report)
+                Console.note("seed \(result.seed): done, \(result.events) events")
+            }
+            if range, wanted.hasSLO {
+                report?.range = CapacityRange(
+                    wanted, CapacityJudgement(wanted, results), calibration: calibration,
+                    seed: first,
+                    slower: slower)
+                monitor?.keep(report)
+            }
         }
         if let monitor {
-            monitor.keep(report)
-            let needs = CapacityPlan(wanted, calibration: calibration, seed: first).needs(
-                losses: plan == true ? [0, 1, losses] : [0, 1], written: results[0],
-                runner: { Self.runAll($0, inPairs: usesTwoCPUs) { simulate($0, first) } },
-                progress: monitor.show)
-            report.add(plan: needs, of: wanted)
+            let outcome = planner.search(
+                losses: plan == true ? [0, 1, losses] : [0, 1], written: results.first,
+                runner: { scenarios in
+                    let done = Self.runAll(scenarios, inPairs: usesTwoCPUs) { simulate($0, first) }
+                    if isOutgrown {
+                        report = summary(scenarios[0], [done[0]])
+                        monitor.keep(report)
+                    }
+                    return done
+                }, progress: monitor.show)
+            if isOutgrown, let (advised, result) = outcome.advised {
+                report = summary(advised, [result])
+            }
+            report?.add(plan: outcome.needs, of: wanted)
             monitor.finish()
         }
+        guard let report else { preconditionFailure("nothing was simulated") }
         try Self.output(report, asJSON: json, page: html)
         guard report.isClean else { throw Exit.contradiction }
         guard report.holds else { throw Exit.failed }
@@ -142,7 +171,8 @@ struct CapacityCommand: ParsableCommand {
     }
 
     private func run(_ room: RoomCapacityScenario) throws {
-        guard replications == nil, html == nil, calibration == nil, plan != true, queue == "ladder"
+        guard viewers == nil, replications == nil, html == nil, calibration == nil, plan != true,
+            queue == "ladder"
         else {
             throw ValidationError("a scenario of kind room takes only --seed and --json")
         }

@@ -47,7 +47,7 @@ final class PlanMonitor: Sendable {
         }
     }
 
-    func keep(_ report: CapacityReport) { state.withLock { $0.report = report } }
+    func keep(_ report: CapacityReport?) { state.withLock { $0.report = report } }
 
     /// The caller prints the complete report from here on.
     func finish() { state.withLock { $0.isFinished = true } }

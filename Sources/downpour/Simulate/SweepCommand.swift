@@ -13,6 +13,8 @@ struct SweepCommand: ParsableCommand {
         discussion: """
             --vary nodes=3,6,12 --vary pools.0.users=20k,200k
             Keys are those of the file, joined by dots; list items are numbered from 0.
+            Unserved users went without although their pool had enough. Stranded units stayed on \
+            living nodes while those users were refused.
             """)
 
     @Argument(help: "The scenario file (kind: capacity).") var scenario: String

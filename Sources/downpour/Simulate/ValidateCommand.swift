@@ -43,7 +43,7 @@ struct ValidateCommand: ParsableCommand {
             guard let room = try CapacityInput.room(root) else { throw Exit.badInput }
             return "room, \(room.viewers) viewers, \(room.nodes) nodes"
         case .show:
-            guard let show = try CapacityInput.show(root) else { throw Exit.badInput }
+            guard let show = try CapacityInput.show(root, path: file) else { throw Exit.badInput }
             return "show, \(show.viewers) viewers, \(show.pools.count) pools"
         case .faults, .regression:
             let pinned = try SimulationFiles.pinned(file)

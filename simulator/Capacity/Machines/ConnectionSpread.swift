@@ -89,12 +89,15 @@ extension CapacityScenario {
 
     /// The fewest nodes that hold all connections, both after the scenario's own losses and after
     /// losing any `lost` nodes. Nil if 10,000 do not.
-    func nodesForConnections(losing lost: Int) -> Int? {
+    ///
+    /// - Parameter limit: the connections of one node, instead of `connectionLimit`.
+    func nodesForConnections(losing lost: Int, limit: Int? = nil) -> Int? {
+        let limit = limit ?? connectionLimit
         var search = NodeSearch(min(fewestNodes(losing: lost), 10_000)...10_000)
-        var (other, estimate) = (self, 1)
+        var estimate = 1
         while let nodes = search.next(estimate: estimate) {
-            other.nodes = nodes
-            let isPlanned = entrance.routedShare > 0 && other.loops <= shards
+            let other = resized(nodes: nodes)
+            let isPlanned = entrance.routedShare > 0 && other.loops <= other.shards
             let spread = ConnectionSpread(other, isPlanned ? ClusterPlan(other) : nil)
             var (inZones, anywhere) = (Set<Int>(), 0)
             for loss in losses {
@@ -107,8 +110,8 @@ extension CapacityScenario {
             let most = max(
                 spread.most(without: [], andAny: lost),
                 spread.most(without: inZones, andAny: anywhere))
-            search.record(nodes, isEnough: most <= connectionLimit)
-            estimate = Int(Double(nodes) * min(4, Double(most) / Double(connectionLimit)))
+            search.record(nodes, isEnough: most <= limit)
+            estimate = Int(Double(nodes) * min(4, Double(most) / Double(limit)))
         }
         return search.enough
     }

@@ -20,6 +20,8 @@ public struct MachineSizes: Codable, Sendable, Hashable {
 
     var mostConnections: Int { (nodesAfterLoss ?? nodes).map(\.connections).max() ?? 0 }
 
+    var mostBitsPerSecond: Int { nodes.map(\.bitsPerSecond).max() ?? 0 }
+
     /// Says which node exceeds a limit; nil if none does.
     func excess(overConnections limit: Int) -> String? {
         let before = nodes.map(\.connections).max() ?? 0

@@ -1,3 +1,8 @@
+extension CapacityScenario {
+    /// Where a plan's search begins. An event loop serves about 25,000 viewers of a usual show.
+    var guessedNodes: Int { audience.map { $0.viewers / 25_000 / cores } ?? nodes }
+}
+
 /// What one run says about the nodes that its scenario needs. It only steers the plan's search.
 extension CapacityDiagnosis {
     /// At most four times the run's nodes, which is the step that shows whether more nodes help.

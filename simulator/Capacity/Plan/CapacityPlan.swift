@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeTypes
 import Simulator
 
@@ -5,12 +6,20 @@ import Simulator
 ///
 /// Assumes that more nodes never break an SLO that fewer keep. A pool with a layout gets that
 /// of each count; other pools keep their slices.
+///
+/// A show's runs are long, so its plan tries no count that could not change the advice.
 public struct CapacityPlan: Sendable {
     public struct Need: Codable, Sendable, Hashable {
         /// Nodes that are lost at the worst moment.
         public var losses: Int
         /// The fewest nodes, including those that are lost; nil if no number is enough.
         public var nodes: Int?
+        /// True if fewer nodes were not tried, and otherwise nil.
+        public var isUpperBound: Bool?
+        /// True if the largest count that failed did so because of the room, and otherwise nil.
+        public var isLimitedByRoom: Bool?
+        /// What a node sent for each of its connections in the run with `nodes`.
+        public var bitsPerConnection: Double?
         /// The number of runs in `trials`.
         public var runs = 0
         /// The runs of the search, by number of nodes.
@@ -23,6 +32,8 @@ public struct CapacityPlan: Sendable {
         public var impact: LossImpact?
         /// The machines of that cluster.
         public var machines: MachineSizes?
+        /// What that cluster needs besides its nodes.
+        public var equipment: Equipment?
         /// Only in the need without losses, and only if the scenario has losses of its own.
         public var ownLosses: OwnLosses?
         /// True until the search has ended, and then nil.
@@ -108,31 +119,48 @@ public struct CapacityPlan: Sendable {
         return intervals.sorted().map { UInt64($0) * LoadMap.intervalNs }
     }
 
-    var mostNodes: Int { min(scenario.shards / scenario.cores, 10_000) }
+    var isOfShow: Bool { scenario.audience != nil }
+
+    var mostNodes: Int {
+        min(max(scenario.shards, isOfShow ? SliceLayout.mostSlices : 0) / scenario.cores, 10_000)
+    }
+
+    /// True if a show's phones exceed the scenario's own nodes, so that a run on those tells nothing.
+    public var isOutgrown: Bool {
+        guard isOfShow, scenario.maxConnections != nil, variant(nodes: scenario.nodes, []).hasSLO,
+            let needed = scenario.nodesForConnections(losing: 0)
+        else { return false }
+        return needed > scenario.nodes && needed <= mostNodes
+    }
 
     /// Searches for each number of losses, in rising order.
     ///
     /// - Parameter written: the result of the scenario as it is, if the caller has it.
     /// - Complexity: a few runs for each search, and at worst logarithmically many in the nodes.
-    public func needs(
+    /// - Returns: with the needs, the run of the advised cluster with the fewest nodes lost.
+    public func search(
         losses: [Int], written: CapacityResult? = nil, runner: Runner? = nil,
         progress: @escaping (Progress) -> Void = { _ in }
-    ) -> [Need] {
+    ) -> (needs: [Need], advised: (CapacityScenario, CapacityResult)?) {
         var known = variant(nodes: scenario.nodes, scenario.losses)
         known.cpus = scenario.cpus
         let inTurn: Runner = { $0.map { $0.run(seed: seed, calibration: calibration) } }
         var search = PlanSearch(
             self, losses: losses, results: written.map { [known: $0] } ?? [:],
             runner: runner ?? inTurn, progress: progress)
-        return search.finish()
+        let needs = search.finish()
+        guard let run = search.advised else { return (needs, nil) }
+        var limited = run.scenario
+        (limited.maxConnections, limited.bandwidth) = (scenario.maxConnections, scenario.bandwidth)
+        return (needs, (limited, run.result))
     }
 
-    public func need(losses: Int) -> Need { needs(losses: [losses])[0] }
+    public func need(losses: Int) -> Need { search(losses: [losses]).needs[0] }
 
     /// The moments and targets at which a loss may be worst.
     var candidates: [CapacityScenario.Loss] {
         momentsNs.flatMap { atNs in
-            [CapacityScenario.Loss.Target.busiest, .home].map { target in
+            (isOfShow ? [.home] : [CapacityScenario.Loss.Target.busiest, .home]).map { target in
                 var loss = scenario.typicalLoss
                 (loss.atNs, loss.target) = (atNs, target)
                 return loss
@@ -144,16 +172,17 @@ public struct CapacityPlan: Sendable {
         let loss = scenario.typicalLoss
         let moments = momentsNs.map { Text.duration(ns: $0) }.joined(separator: " or ")
         return
-            "The busiest nodes, or the largest pool's home, are lost at \(moments). That is detected "
+            (isOfShow
+            ? "The largest pool's home is" : "The busiest nodes, or the largest pool's home, are")
+            + " lost at \(moments). That is detected "
             + "after \(Text.duration(ns: scenario.failoverNs(loss))); clients retry after "
             + "\(Text.duration(ns: loss.retryAfterNs))."
     }
 
     /// The advice finds the nodes for standing connections without a run, so only others are limited.
     func variant(nodes: Int, _ losses: [CapacityScenario.Loss]) -> CapacityScenario {
-        var scenario = self.scenario
-        scenario.nodes = nodes
-        scenario.cpus = nil
+        var scenario = self.scenario.resized(nodes: nodes)
+        (scenario.cpus, scenario.bandwidth) = (nil, nil)
         if !scenario.entrance.hasPassingConnections { scenario.maxConnections = nil }
         scenario.losses = losses
         return scenario
@@ -179,7 +208,17 @@ extension CapacityScenario {
     /// True if the scenario has a limit to keep.
     public var hasSLO: Bool {
         !objectives.isEmpty || mostUnserved != nil || mostDoorsNs != nil || !mostSettlingNs.isEmpty
-            || maxConnections != nil
+            || maxConnections != nil || bandwidth != nil
+    }
+
+    /// A show gets the shards that its loops need, since it may be planned before its cluster exists.
+    func resized(nodes: Int) -> CapacityScenario {
+        var resized = self
+        resized.nodes = nodes
+        if audience != nil, resized.loops > shards {
+            resized.shards = max(shards, Topology.shards(peakCores: resized.loops))
+        }
+        return resized
     }
 
     /// Gives the planner's losses their times for detection and retries.

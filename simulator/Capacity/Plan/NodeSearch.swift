@@ -6,10 +6,14 @@ struct NodeSearch {
     private(set) var tooFew: Int
     private(set) var enough: Int?
     private let most: Int
+    private let isCoarse: Bool
     private var last = 0
     private var tries = 0
 
-    init(_ counts: ClosedRange<Int>) { (tooFew, most) = (counts.lowerBound - 1, counts.upperBound) }
+    /// - Parameter isCoarse: true if an answer may be an eighth too high, which saves tries.
+    init(_ counts: ClosedRange<Int>, isCoarse: Bool = false) {
+        (tooFew, most, self.isCoarse) = (counts.lowerBound - 1, counts.upperBound, isCoarse)
+    }
 
     mutating func record(_ nodes: Int, isEnough: Bool) {
         precondition(nodes > tooFew)
@@ -23,8 +27,9 @@ struct NodeSearch {
     func next(estimate: Int) -> Int? {
         let (low, high) = (tooFew + 1, (enough ?? most + 1) - 1)
         guard low <= high else { return nil }
+        if isCoarse, let enough, enough - tooFew <= enough / 8 { return nil }
         guard tries > 0 else { return min(max(estimate, low), high) }
-        let step = max(1, last / 32) << min(max(0, tries - 2), 16)
+        let step = max(1, last / (isCoarse ? 8 : 32)) << min(max(0, tries - 2), 16)
         let middle = tries > 1 && enough != nil ? (low + high) / 2 : nil
         return last == enough
             ? max(min(estimate, last - step), middle ?? low)

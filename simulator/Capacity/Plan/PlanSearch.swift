@@ -12,6 +12,8 @@ struct PlanSearch {
     /// The loss that harms most users; nil until the candidates are ranked.
     private var worst: Loss?
     private var search: NodeSearch?
+    /// The first run that shows what a loss does to the advised cluster.
+    private(set) var advised: CapacityDiagnosis?
 
     init(
         _ plan: CapacityPlan, losses: [Int], results: [CapacityScenario: CapacityResult],
@@ -33,8 +35,10 @@ struct PlanSearch {
             let lost = needs[index].losses
             let loss = worst ?? rankCandidates(nodes: nodes, lost: lost)
             let run = runs(nodes: nodes, lost: lost, [loss])[0]
+            advised = advised ?? run
             needs[index].impact = LossImpact(run)
             needs[index].machines = run.result.machines
+            needs[index].equipment = Equipment(run, of: plan.scenario)
         }
         return needs
     }
@@ -70,7 +74,8 @@ struct PlanSearch {
     }
 
     private var shardLimit: String {
-        "\(Text.count(plan.scenario.shards, "shard")) allow at most \(Text.count(plan.mostNodes, "node"))."
+        let shards = plan.scenario.resized(nodes: plan.mostNodes).shards
+        return "\(Text.count(shards, "shard")) allow at most \(Text.count(plan.mostNodes, "node"))."
     }
 
     /// Each search has the answer of the one before as its lower bound.
@@ -89,11 +94,23 @@ struct PlanSearch {
         } else if scenario.replicas > 1, lost >= scenario.replicas {
             needs[index].causes = [CapacityDiagnosis.copiesCause]
         } else {
-            let first = min(max(advisedNodes ?? scenario.nodes, fewest), plan.mostNodes)
-            search = NodeSearch(fewest...plan.mostNodes)
+            let lowest = min(max(fewest, freeNodes(lost: lost)), plan.mostNodes)
+            let first = min(max(advisedNodes ?? scenario.guessedNodes, lowest), plan.mostNodes)
+            search = NodeSearch(lowest...plan.mostNodes, isCoarse: plan.isOfShow)
             if lost > 0, worst == nil { rankCandidates(nodes: first, lost: lost) }
             narrow(index, from: first)
+            if lowest > fewest, needs[index].nodes == lowest { needs[index].isUpperBound = true }
         }
+    }
+
+    /// In a show, the largest answer of a search that would leave the advice as it is.
+    private func freeNodes(lost: Int) -> Int {
+        guard plan.isOfShow else { return 0 }
+        guard lost == 0 else { return advisedNodes ?? 0 }
+        let anyLost = needs.map(\.losses).max() ?? 0
+        guard let nodes = plan.scenario.nodesForConnections(losing: anyLost) else { return 0 }
+        let spare = max(anyLost, plan.scenario.resized(nodes: nodes).lostNodes)
+        return CapacityAdvice.load(withReserve: nodes - spare)
     }
 
     @discardableResult
@@ -133,18 +150,23 @@ struct PlanSearch {
             guard let enough = search?.enough else { preconditionFailure("no count was tried") }
             let all = runs(nodes: enough, lost: lost, candidates)
             guard let harder = all.firstIndex(where: { !$0.judgement.holds }) else {
+                let machines = all[0].result.machines
                 needs[index].nodes = enough
+                needs[index].bitsPerConnection =
+                    Double(machines.mostBitsPerSecond) / Double(max(1, machines.mostConnections))
                 return
             }
             candidates.swapAt(0, harder)
             needs[index].trials.removeAll(where: \.holds)
-            (search, estimate, failed) = (NodeSearch(enough...plan.mostNodes), enough, [])
+            search = NodeSearch(enough...plan.mostNodes, isCoarse: plan.isOfShow)
+            (estimate, failed) = (enough, [])
         }
     }
 
     private mutating func record(_ run: CapacityDiagnosis, _ index: Int) {
         let trial = CapacityPlan.Trial(run)
         search?.record(trial.nodes, isEnough: trial.holds)
+        if !trial.holds { needs[index].isLimitedByRoom = run.failsForRoom ? true : nil }
         needs[index].trials.append(trial)
         needs[index].trials.sort { $0.nodes < $1.nodes }
         needs[index].runs = needs[index].trials.count

@@ -93,12 +93,20 @@ struct CapacityDiagnosis {
         let missed = judgement.objectives.filter { !$0.holds }
         let others =
             returnCauses(missed) + lostHomeCauses(missed)
-            + causes(of: missed.filter { $0.name != "connections" })
+            + causes(of: missed.filter { !$0.isOfMachine }) + bandwidthCauses(missed)
         guard missed.contains(where: { $0.name == "connections" }) else { return others }
         let full =
             "A full node refuses further phones, while the other figures here are those of nodes that "
             + "take them all. Add nodes, or raise `max-connections` here and on the nodes."
         return [full] + others
+    }
+
+    private func bandwidthCauses(_ missed: [CapacityReport.Judged]) -> [String] {
+        guard missed.contains(where: { $0.name == "bandwidth" }) else { return [] }
+        return [
+            "A node sends more than its `bandwidth`, while the other figures here are those of nodes "
+                + "without that limit. Add nodes, or lower `room-viewer-bytes` here and on the nodes."
+        ]
     }
 
     private func lostHomeCauses(_ missed: [CapacityReport.Judged]) -> [String] {
@@ -185,6 +193,12 @@ struct CapacityDiagnosis {
     static let copiesCause =
         "The lost nodes can hold all copies of a shard, however many nodes there are. "
         + "Use more `replicas` than the nodes, or zones, that you may lose at once."
+
+    /// True if the run misses its SLO because of the room, and not for want of other CPUs.
+    var failsForRoom: Bool {
+        guard !judgement.holds, !isClusterSaturated else { return false }
+        return isLimitedByRoom || result.show?.chatOverShare ?? 0 > 0
+    }
 
     /// True if the room's home is saturated, and far behind a typical node.
     private var isLimitedByRoom: Bool {

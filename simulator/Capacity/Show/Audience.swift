@@ -102,34 +102,45 @@ public struct Audience: Sendable, Hashable {
 
     public let viewers: Int
     let durationNs: UInt64
-    /// The viewers arrive evenly over this time. Nil if they are in the room beforehand.
-    let joinNs: UInt64?
+    /// The viewers who are in the room beforehand.
+    let present: Int
+    /// The others arrive evenly over this time.
+    let joinNs: UInt64
     /// True if phones also send the reads that the viewer's page sends unasked.
     let followsPage: Bool
     let habits: [Habit]
 
     public init(
-        viewers: Int, durationNs: UInt64, joinNs: UInt64?, followsPage: Bool, habits: [Habit]
+        viewers: Int, present: Int, durationNs: UInt64, joinNs: UInt64, followsPage: Bool,
+        habits: [Habit]
     ) {
-        (self.viewers, self.durationNs, self.joinNs) = (viewers, durationNs, joinNs)
+        precondition((0...viewers).contains(present))
+        (self.viewers, self.present) = (viewers, present)
+        (self.durationNs, self.joinNs) = (durationNs, joinNs)
         (self.followsPage, self.habits) = (followsPage, habits)
     }
 
     /// The viewers who have arrived before a time.
     func arrived(byNs ns: UInt64) -> Int {
-        guard let joinNs, ns <= joinNs else { return viewers }
-        return Int(Double(viewers) * Double(ns) / Double(max(joinNs, 1)))
+        guard ns <= joinNs else { return viewers }
+        return present + Int(Double(viewers - present) * Double(ns) / Double(max(joinNs, 1)))
     }
 
     /// An upper estimate of the calls of a run, which bounds its events.
     var work: Double {
         let perSecond = habits.reduce(0.2) { $0 + $1.perViewerAndSecond }
-        return Double(viewers) * (perSecond * Double(durationNs) / 1e9 + (joinNs == nil ? 0 : 10))
+        return Double(viewers) * perSecond * Double(durationNs) / 1e9 + 10
+            * Double(viewers - present)
     }
 
     var text: String {
-        let arrival = joinNs.map { "join within \(Text.duration(ns: $0))" } ?? "are in the room"
-        return "\(Text.count(viewers, "viewer")) \(arrival); it lasts "
+        let joining = "join within \(Text.duration(ns: joinNs))"
+        let arrival =
+            present == viewers
+            ? " are in the room"
+            : present == 0
+                ? " " + joining : ", of whom \(Text.grouped(Int64(viewers - present))) \(joining)"
+        return "\(Text.count(viewers, "viewer"))\(arrival); it lasts "
             + Text.duration(ns: durationNs)
     }
 }

@@ -26,14 +26,14 @@ extension CapacityRun {
         show.home = Int(drawForShow(below: UInt64(scenario.loops)))
         show.hostLoop = Int(drawForShow(below: UInt64(scenario.loops)))
         show.platformLoop = Int(drawForShow(below: UInt64(scenario.loops)))
-        if audience.joinNs == nil { seat(audience) }
+        if audience.present > 0 { seat(audience) }
         queue.push(timeNs: 0, payload: Happening.rare(Happening.showTick, 0))
     }
 
     /// Viewers who are in the room beforehand have been sending their mix, so the home knows its rates.
     private mutating func seat(_ audience: Audience) {
         let phones = ConnectionSpread(scenario, cluster).phones
-        let scale = Double(audience.viewers) / phones.reduce(0, +) / Double(scenario.cores)
+        let scale = Double(audience.present) / phones.reduce(0, +) / Double(scenario.cores)
         var seated = 0.0
         for loop in 0..<scenario.loops {
             seated += phones[loop / scenario.cores] * scale
@@ -42,7 +42,7 @@ extension CapacityRun {
         }
         (show.callRate, show.giftRate) = (RateMeter(nowMs: -1_000), RateMeter(nowMs: -1_000))
         for habit in audience.habits where habit.timesNs.contains(0) {
-            let perSecond = Int(habit.perViewerAndSecond * Double(audience.viewers))
+            let perSecond = Int(habit.perViewerAndSecond * Double(audience.present))
             if habit.call == .chat || habit.call == .gift { show.callRate.add(perSecond) }
             if habit.call == .gift { show.giftRate.add(perSecond) }
         }

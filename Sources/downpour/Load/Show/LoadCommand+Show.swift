@@ -13,20 +13,24 @@ extension LoadCommand {
     }
 
     func play(_ written: ShowScenario) throws {
-        let show = try show(of: try adjusted(written))
+        let (wanted, differences) = try adjusted(written)
+        for line in differences { Console.note(line) }
+        let leadInNs = ShowRun.leadInNs(of: wanted)
+        let show = try show(of: wanted.delayed(byNs: leadInNs))
         let tokens = try LoadTokens(try tokenKeys(), tag: ShowPool.tag)
         let control = try LoadDriver(connectingTo: show.target, count: show.target.resp.count)
         let run = try ShowRun(show, control: control, tokens: tokens)
         let before = try locality()
         try run.open()
         Console.note("\(run.viewers.count) viewers are coming to the room \(show.room) …")
-        run.play()
+        run.play(leadInNs: leadInNs)
         if show.failure == nil { Console.note("the show has ended; checking the books …") }
         run.close()
         if let failure = show.failure { throw failure }
         var after: DemoLocality?
         do { after = try locality() } catch { Console.note("downpour load: \(error)") }
-        let report = ShowReport(run, file: scenario, locality: after?.since(before))
+        let report = ShowReport(
+            run, file: scenario, differences: differences, locality: after?.since(before))
         Console.say(json ? try Figures.json(report) : report.text)
         if run.isUnreachable {
             throw LoadFailure(
@@ -36,27 +40,33 @@ extension LoadCommand {
         guard report.holds else { throw Exit.failed }
     }
 
-    private func adjusted(_ written: ShowScenario) throws -> ShowScenario {
+    /// The show as it can be played here, and sentences on how that differs from its file.
+    private func adjusted(_ written: ShowScenario) throws -> (ShowScenario, differences: [String]) {
         guard !compare, connections == nil else {
-            throw ValidationError("--compare and --connections need a scenario of kind capacity")
+            throw ValidationError("--compare and --connections need a scenario without a show")
         }
-        guard users ?? 1 <= ShowScenario.mostViewers else {
-            throw ValidationError("--users: a show has at most \(ShowScenario.mostViewers) viewers")
-        }
-        guard playMoney || !written.movesMoney else {
-            throw ValidationError(
-                "the show's gifts, funded rains or payments create money that stays in the cluster's "
-                    + "books; if this is a test cluster, add --play-money")
-        }
-        var wanted = users.map { written.scaled(toViewers: Int($0)) } ?? written
-        wanted.seed = seed ?? wanted.seed
         // A phone has a WebSocket, and at times an HTTP connection.
-        let files = 2 * wanted.viewers + 100
-        guard files < downpour_raise_file_limit() else {
-            throw ValidationError(
-                "the show needs \(files) open files; raise the limit, or use --users")
+        let most = max(
+            1, min(Self.mostWebSockets, (Int(clamping: downpour_raise_file_limit()) - 101) / 2))
+        let limit =
+            "one generator plays at most \(Figures.grouped(Int64(most))) viewers"
+            + (most < Self.mostWebSockets ? " under this limit on open files" : "")
+        guard users ?? 1 <= most else { throw ValidationError("--viewers: \(limit)") }
+        var wanted = written.scaled(toViewers: users.map { Int($0) } ?? min(written.viewers, most))
+        wanted.seed = seed ?? wanted.seed
+        var differences: [String] = []
+        if users == nil, written.viewers > most {
+            differences.append(
+                "The show is scaled down from \(Figures.grouped(Int64(written.viewers))) viewers: \(limit)."
+            )
         }
-        return wanted
+        if !playMoney, wanted.movesMoney {
+            wanted = wanted.withoutMoney
+            differences.append(
+                "The show has no gifts, funding or payments, since their money would stay in the "
+                    + "books. On a test cluster, add --play-money.")
+        }
+        return (wanted, differences)
     }
 
     private func show(of wanted: ShowScenario) throws -> Show {

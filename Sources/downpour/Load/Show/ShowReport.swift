@@ -34,6 +34,8 @@ struct ShowReport: Encodable {
     let scenario: String
     let file: String
     let viewers: Int
+    /// How the run differs from its file.
+    let differences: [String]
     let disconnections: Int
     /// Messages of the room and of inboxes that phones received.
     let pushes: Int
@@ -48,9 +50,9 @@ struct ShowReport: Encodable {
     let objectives: [CapacityReport.Judged]
     let checks: [LoadReport.Check]
 
-    init(_ run: ShowRun, file: String, locality: DemoLocality?) {
+    init(_ run: ShowRun, file: String, differences: [String], locality: DemoLocality?) {
         let show = run.show
-        self.file = file
+        (self.file, self.differences) = (file, differences)
         scenario = show.scenario.name
         viewers = run.viewers.count
         disconnections = show.disconnections
@@ -127,8 +129,9 @@ struct ShowReport: Encodable {
                 [name] + [one.count, one.served, one.retries].map(grouped) + one.latency.cells)
         }
         rows.append(["the generator's delay", "", "", ""] + generatorLate.cells)
-        var lines = [
-            verdict, "",
+        var lines = [verdict] + differences
+        lines += [
+            "",
             "\(scenario): \(grouped(viewers)) viewers received \(grouped(pushes)) messages, "
                 + "and lost \(grouped(disconnections)) connections",
         ]

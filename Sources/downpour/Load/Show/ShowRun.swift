@@ -19,6 +19,10 @@ final class ShowRun {
 
     static func user(_ number: Int) -> String { "v\(number)" }
 
+    /// The viewers who are present when a show begins arrive before it, at the 500 a second that
+    /// the exported nginx accepts from one address.
+    static func leadInNs(of show: ShowScenario) -> UInt64 { UInt64(show.present) * 2_000_000 }
+
     init(_ show: Show, control: LoadDriver, tokens: LoadTokens) throws {
         self.show = show
         self.control = control
@@ -74,11 +78,15 @@ final class ShowRun {
         }
     }
 
-    func play() {
+    func play(leadInNs: UInt64) {
         let (loop, scenario, backEnd) = (show.loop, show.scenario, ShowBackEnd(show))
         show.startNs = LoadDriver.now()
         for viewer in viewers {
-            let arrivalNs = scenario.joinNs * UInt64(viewer.number) / UInt64(viewers.count)
+            let arrivalNs =
+                viewer.number < scenario.present
+                ? leadInNs * UInt64(viewer.number) / UInt64(scenario.present)
+                : leadInNs
+                    + scenario.arrivalNs(place: Double(viewer.number) / Double(viewers.count))
             loop.at(ns: show.startNs + arrivalNs) { viewer.arrive(backEnd: backEnd) }
         }
         let lastNs = show.startNs + scenario.durationNs + Self.patienceNs
