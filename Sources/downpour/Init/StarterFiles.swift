@@ -192,7 +192,7 @@ enum StarterFiles {
         topology: topology.yaml
         # A node's limits: its --max-connections, and the bits a second that its network can send.
         max-connections: \(ServerLimits().connections)
-        bandwidth: 5G
+        bandwidth: 10G
         # A node's CPU time for a row of MariaDB or MySQL.
         store: {cpu: 300ns}
 
@@ -217,9 +217,11 @@ enum StarterFiles {
               funded: true\(isRegional ? "\n      regions: all" : "")
 
         slo:
+          # Of grabs. The p99 allows for the phones of a lost node.
           p50: 200ms
           p99: 5s
-          unserved: 1%
+          # Of any one kind of request in these seconds. A busy node sheds chat first.
+          unserved: 5%
 
         """
     }

@@ -1,6 +1,6 @@
 extension CapacityScenario {
-    /// Where a plan's search begins. An event loop serves about 25,000 viewers of a usual show.
-    var guessedNodes: Int { audience.map { $0.viewers / 25_000 / cores } ?? nodes }
+    /// Where a plan's search begins. An event loop serves about 21,000 viewers of a usual show.
+    var guessedNodes: Int { audience.map { $0.viewers / 21_000 / cores } ?? nodes }
 }
 
 /// What one run says about the nodes that its scenario needs. It only steers the plan's search.
@@ -15,6 +15,9 @@ extension CapacityDiagnosis {
             estimate = max(estimate, nodes * excess)
         } else if !judgement.holds, !isClusterSaturated {
             estimate = 2 * nodes
+        } else if scenario.audience != nil, isClusterSaturated {
+            // A backlog sheds chat long before it delays a tap, so the answer is near.
+            estimate = nodes
         }
         return Int(min(estimate, 4 * nodes).rounded(.up))
     }

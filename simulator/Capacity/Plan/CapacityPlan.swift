@@ -83,7 +83,7 @@ public struct CapacityPlan: Sendable {
         momentsNs = Self.momentsNs(scenario)
     }
 
-    /// The start of the outage in which most users arrive, and two moments shortly before the sell-out
+    /// The start of the outage in which most users arrive, and moments shortly before the sell-out
     /// that most users come too late for. Without backups also the opening, when slices are full.
     private static func momentsNs(_ scenario: CapacityScenario) -> [UInt64] {
         var counts: [UInt64] = []
@@ -99,7 +99,7 @@ public struct CapacityPlan: Sendable {
                 while counts.count <= interval { counts.append(0) }
                 counts[interval] += UInt64(progress.plan.counts[window])
                 arrived += Int64(progress.plan.counts[window])
-                for percent: Int64 in [90, 98]
+                for percent: Int64 in scenario.audience == nil ? [90, 98] : [90]
                 where arrived * 100 >= pool.packets * percent
                     && losers > sellOut[percent]?.losers ?? -1
                 {
