@@ -25,8 +25,12 @@ package struct ClusterSurvey {
     /// - Returns: nil, and prints nothing, if none gives all replies.
     /// - Throws: an exit code, after printing the reason, if the file cannot be this cluster's.
     package init?(asking admins: [String], for file: TopologyFile) async throws {
+        try await self.init(clients: admins.map(AdminClient.init), for: file)
+    }
+
+    package init?(clients: [AdminClient], for file: TopologyFile) async throws {
         var best: (client: AdminClient, reply: ClusterReply, count: Int)?
-        for client in admins.map(AdminClient.init) {
+        for client in clients {
             guard let reply = try await client.ask(AdminAPI.cluster, timeoutSeconds: 3)?.read()
             else { continue }
             let count = reply.nodes.count { $0.state == "alive" }
