@@ -63,9 +63,13 @@ def test_compose_needs_secrets_which_are_made_once(folder):
     assert without.returncode != 0 and "run ./make-secrets" in without.stderr
     run(folder / "make-secrets")
     files = [folder / ".env", folder / "tls/downpour.key"]
-    first = [file.read_text() for file in files]
+    kept = [*files, folder / "nodes/tls/node.pem"]
+    first = [file.read_text() for file in kept]
     run(folder / "make-secrets")
-    assert [file.read_text() for file in files] == first
+    assert [file.read_text() for file in kept] == first
+    # The containers' user reads the nodes' key, and no other user of this machine.
+    assert [stat.S_IMODE(path.stat().st_mode) for path in (kept[2], *kept[2].parents[:2])] == [
+        0o644, 0o755, 0o700]
     assert {stat.S_IMODE(file.stat().st_mode) for file in files} == {0o600}
 
 
@@ -153,7 +157,7 @@ def check_market(sandbox, directory, service, curl):
     sandbox.run("ip", "address", "add", f"{address_of(service)}/32", "dev", "lo")
     sandbox.start(BINARY, *service["command"], env={
         name: value.replace("/var/lib/downpour", str(directory))
-        for name, value in service["environment"].items()})
+        for name, value in settings_of(service).items()})
     eventually(lambda: sandbox.run(*service["healthcheck"]["test"][1:]), 60)
     shop = "https://shop.localhost"
     eventually(lambda: '"reachable"' in sandbox.run(*curl, f"{shop}/readyz").stdout)

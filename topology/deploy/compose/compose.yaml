@@ -19,11 +19,16 @@ x-node-settings: &node-settings
   DOWNPOUR_ADMIN_TOKEN: ${DOWNPOUR_ADMIN_TOKEN:?run ./make-secrets}
   DOWNPOUR_ADMIN_READ_TOKEN: ${DOWNPOUR_ADMIN_READ_TOKEN:?run ./make-secrets}
   DOWNPOUR_ADMIN_ERASE_TOKEN: ${DOWNPOUR_ADMIN_ERASE_TOKEN:?run ./make-secrets}
-  # Without TLS, because this traffic does not leave the machine.
-  DOWNPOUR_CLUSTER_TLS: "off"
+  DOWNPOUR_CLUSTER_CERT: /etc/downpour/tls/node.pem
+  DOWNPOUR_CLUSTER_CA: /etc/downpour/tls/cluster-ca.pem
+  # Without TLS, because this traffic does not leave Docker's network.
   DOWNPOUR_STORE_URL: mysql://downpour:${STORE_PASSWORD:?run ./make-secrets}@mariadb:3306/downpour?tls=off
   DOWNPOUR_STORE_READ_URL: mysql://downpour:${STORE_PASSWORD}@mariadb-replica:3306/downpour?tls=off
   DOWNPOUR_REDIS_URL: redis://:${REDIS_PASSWORD:?run ./make-secrets}@redis:6379/0?tls=off
+
+# If Docker says that this folder does not exist, run ./make-secrets.
+x-certificates: &certificates
+  {type: bind, source: ./nodes/tls, target: /etc/downpour/tls, read_only: true, bind: {create_host_path: false}}
 
 x-node: &node
   image: ${DOWNPOUR_IMAGE:-downpour:latest}
@@ -63,18 +68,18 @@ services:
   n1:
     <<: *node
     environment: {<<: *node-settings, DOWNPOUR_NAME: n1}
-    volumes: ["n1:/var/lib/downpour", "./topology.yaml:/etc/downpour/topology.yaml:ro"]
+    volumes: ["n1:/var/lib/downpour", "./topology.yaml:/etc/downpour/topology.yaml:ro", *certificates]
     networks: {default: {ipv4_address: 172.29.76.11}}
     ports: ["127.0.0.1:7601:7601", "127.0.0.1:7603:7603"]
   n2:
     <<: *node
     environment: {<<: *node-settings, DOWNPOUR_NAME: n2}
-    volumes: ["n2:/var/lib/downpour", "./topology.yaml:/etc/downpour/topology.yaml:ro"]
+    volumes: ["n2:/var/lib/downpour", "./topology.yaml:/etc/downpour/topology.yaml:ro", *certificates]
     networks: {default: {ipv4_address: 172.29.76.12}}
   n3:
     <<: *node
     environment: {<<: *node-settings, DOWNPOUR_NAME: n3}
-    volumes: ["n3:/var/lib/downpour", "./topology.yaml:/etc/downpour/topology.yaml:ro"]
+    volumes: ["n3:/var/lib/downpour", "./topology.yaml:/etc/downpour/topology.yaml:ro", *certificates]
     networks: {default: {ipv4_address: 172.29.76.13}}
 
   mariadb:

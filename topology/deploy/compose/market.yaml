@@ -22,10 +22,10 @@ services:
       DOWNPOUR_MARKET_PUBLIC_URL: https://shop.localhost:8443
       DOWNPOUR_MARKET_EDGE_PUBLIC_URL: wss://shop.localhost:8443/v1/ws
       DOWNPOUR_MARKET_EDGE: 172.29.76.11:7601,172.29.76.12:7601,172.29.76.13:7601
-      DOWNPOUR_MARKET_EDGE_TLS: "off"
+      DOWNPOUR_MARKET_EDGE_CA: /etc/downpour/cluster-ca.pem
       DOWNPOUR_MARKET_EDGE_USER: operator
       DOWNPOUR_MARKET_EDGE_PASSWORD: ${MARKET_EDGE_PASSWORD:?run ./make-secrets}
-      DOWNPOUR_MARKET_EDGE_ADMIN_URL: http://172.29.76.11:7603?tls=off
+      DOWNPOUR_MARKET_EDGE_ADMIN_URL: https://172.29.76.11:7603
       DOWNPOUR_ADMIN_ERASE_TOKEN: ${DOWNPOUR_ADMIN_ERASE_TOKEN:?run ./make-secrets}
       # Its tables, which all start with market_, are beside the store's.
       DOWNPOUR_MARKET_DATABASE_URL: mysql://downpour:${STORE_PASSWORD}@mariadb:3306/downpour?tls=off
@@ -43,7 +43,10 @@ services:
         - bash
         - -c
         - exec 3<>/dev/tcp/172.29.76.21/7700 && printf 'GET /readyz HTTP/1.1\r\nHost:market\r\n\r\n' >&3 && head -n 1 <&3 | grep -q ' 200 '
-    volumes: ["market:/var/lib/downpour"]
+    volumes:
+      - market:/var/lib/downpour
+      - {type: bind, source: ./nodes/tls/cluster-ca.pem, target: /etc/downpour/cluster-ca.pem,
+         read_only: true, bind: {create_host_path: false}}
     networks: {default: {ipv4_address: 172.29.76.21}}
     depends_on:
       n1: {condition: service_healthy}
