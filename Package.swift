@@ -441,6 +441,10 @@ targets += layer(
             "HTTPCalls", "NodeRuntime", "Pools", "Quantities", "Rooms", "ArgumentParser", "Logging"
         ),
         module(
+            "CLIKubernetes", at: "Kubernetes", uses: "CLIShared", "CLITopology", "COpenSSL",
+            "EdgeAdmin", "EdgeCluster", "EdgeTypes", "HTTPCalls", "Rollout", "StrictYAML",
+            "TopologyFiles", "ArgumentParser"),
+        module(
             "CLIDemo", at: "Demo", uses: "Authentication", "CLILoad", "CLIPools", "CLIShared",
             "CLIStore", "Audit",
             "COpenSSL", "ChildNodes", "EdgeAdmin", "EdgeLedger", "EdgeReconciler", "EdgeServer",
@@ -457,7 +461,7 @@ targets += layer(
             "downpour", at: "Main", uses: "CLICluster", "CLIDeclared", "CLIDemo", "CLIInit",
             "CLILoad", "CLISettings", "CLIShared", "CLISimulate", "CLIStore", "CLITopology",
             "COpenSSL", "ChildNodes", "Market", "EdgeTypes", "Supervision", "ArgumentParser",
-            "Logging"),
+            "CLIKubernetes", "Logging"),
     ])
 
 // MARK: Simulators and tests
@@ -579,6 +583,9 @@ targets += layer(
             "EventDelivery", "EventQueues", "PersonalData", "RedisStore", "RedisSync",
             "StoreQueries", "Bills",
             "StoreRetention", "TestRun", "EdgeCluster", "GRDB"),
+        test(
+            "KubernetesTests", uses: "CLIKubernetes", "EdgeCluster", "Rollout",
+            "TopologyFiles"),
         test("EdgeWebSocketTests", uses: "EdgeWebSocket"),
         test(
             "EdgeServerTests", uses: "Coordinator", "EdgeServer", "EdgeStores", "EdgeWire",

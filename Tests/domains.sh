@@ -40,7 +40,7 @@ select_domain() {
             domain_files=('released_*')
             ;;
         cluster)
-            domain_units=(EdgeClusterTests EdgeReplicaTests TopologyFileTests)
+            domain_units=(EdgeClusterTests EdgeReplicaTests TopologyFileTests KubernetesTests)
             domain_files=(
                 'cluster*' 'clocks*' replicas 'region*' arbiter 'topology*' 'upgrade*' namespaces
             )
@@ -91,7 +91,7 @@ select_domain() {
             domain_units=()
             domain_files=(
                 'front*' 'packages*' 'deploy*' build_progress container_health 'manual*'
-                without_checkout systems supervision outbound_proxy run_script
+                without_checkout systems supervision outbound_proxy run_script chart kubernetes
             )
             ;;
         *) return 1 ;;

@@ -34,6 +34,22 @@ from_conda() {
     fi
 }
 
+# A Kubernetes of one machine, for Tests/kubelet. Debian's packages are only unpacked, because they
+# would install a service, and conflict with Docker's own.
+kubernetes_tools() {
+    local home=$root/.build/kubernetes package
+    from_conda "$home" bin/kubelet kubernetes-{node,server,client} coredns
+    [[ -e $home/bin/kubelet && ! -d $home/debian ]] && ((install)) || return 0
+    rm -rf "$home/unpacking"
+    mkdir "$home/unpacking"
+    (cd "$home/unpacking" && apt-get -qq download containerd runc containernetworking-plugins busybox-static)
+    for package in "$home"/unpacking/*.deb; do
+        dpkg-deb --extract "$package" "$home/unpacking"
+        rm "$package"
+    done
+    mv "$home/unpacking" "$home/debian"
+}
+
 # python_environment LIST: installs a list of packages in a virtual environment of our own, which is
 # made again when either list changes.
 python_environment() {
@@ -64,7 +80,9 @@ packages() {
     if wants integration && [[ -z ${DOWNPOUR_TEST_JDK8:-} ]]; then
         from_conda "$root/.build/jdk-8" bin/javac 'openjdk=8'
     fi
-    if wants format journeys integration databases packages oceanbase; then
+    if wants integration kubernetes; then from_conda "$root/.build/helm" bin/helm 'kubernetes-helm=4'; fi
+    if wants kubernetes; then kubernetes_tools; fi
+    if wants format journeys integration databases packages kubernetes oceanbase; then
         python_environment "$requirements"
     fi
 }

@@ -66,11 +66,9 @@ def test_every_event_loop_leads_shards(directory):
     assert init(directory / "mixed", cores="8,16,64").returncode == 0
     assert idle_loops(directory / "mixed/topology.yaml") == [(8, 0), (16, 0), (64, 0)]
 
-    manifest = next(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text()))
     file = directory / "topology.yaml"
-    for text in ((DEPLOY / "topology.yaml").read_text(), manifest["data"]["topology.yaml"]):
-        file.write_text(re.sub(r"(?m)^cores: \d+", "cores: 16", text))
-        assert idle_loops(file) == [(16, 0)] * 3
+    file.write_text(re.sub(r"(?m)^cores: \d+", "cores: 16", (DEPLOY / "topology.yaml").read_text()))
+    assert idle_loops(file) == [(16, 0)] * 3
     assert idle_loops(DEPLOY / "compose/topology.yaml") == [(4, 0)] * 3
 
 

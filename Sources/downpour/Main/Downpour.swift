@@ -3,6 +3,7 @@ import CLICluster
 import CLIDeclared
 import CLIDemo
 import CLIInit
+import CLIKubernetes
 import CLILoad
 import CLISettings
 import CLIShared
@@ -52,7 +53,7 @@ struct Downpour: AsyncParsableCommand {
                 name: "Testing",
                 subcommands: [
                     LoadCommand.self, SimulateCommand.self, LoadWorker.self, ManualSettings.self,
-                    ManualCommands.self, Declarations.self,
+                    ManualCommands.self, Declarations.self, KubernetesCommand.self,
                 ]),
         ])
 

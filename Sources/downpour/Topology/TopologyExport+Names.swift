@@ -33,7 +33,7 @@ extension TopologyExport {
     }
 
     /// Prefers IPv4.
-    private static func address(of name: String) -> String? {
+    static func address(of name: String) -> String? {
         for family in [AF_INET, AF_INET6] {
             var hints = addrinfo()
             hints.ai_family = family

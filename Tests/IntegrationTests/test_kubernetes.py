@@ -1,0 +1,238 @@
+"""The Helm chart on a real kubelet, during a show. The cases of a class share one release."""
+
+import contextlib
+import json
+import secrets
+import shutil
+import tempfile
+import threading
+from pathlib import Path
+
+import pytest
+import yaml
+
+import quick_packages
+from kubelet import Kubelet
+from kubelet_release import IMAGE, SETTINGS, SMALL, Release, Show
+from node import ROOT, eventually
+from releases import FORMER, PREVIOUS, PREVIOUS_COMMIT, TODAYS, previous_binary
+from sandbox import needs_root, run
+
+pytestmark = [pytest.mark.long, pytest.mark.load, needs_root]
+
+
+@pytest.fixture(scope="module")
+def kubelet():
+    directory = Path(tempfile.mkdtemp(prefix="dp-", dir="/var/tmp"))
+    image = quick_packages.current("image", directory / "new")
+    with contextlib.closing(Kubelet(directory)) as kubelet:
+        kubelet.start()
+        kubelet.load(image, f"{IMAGE}:new")
+        yield kubelet
+    shutil.rmtree(directory, ignore_errors=True)
+
+
+def replaced(before, after):
+    return sorted(name for name in before if after.get(name) != before[name])
+
+
+def check_hops(release, show):
+    # The gateway follows a change within seconds.
+    show.wait_for(50)
+    before = release.counts_of_grabs()
+    show.wait_for(150)
+    hops, grabs = (new - old for new, old in zip(release.counts_of_grabs(), before, strict=True))
+    print(f"{hops} of {grabs} grabs took a hop")
+    assert grabs >= 100 and hops <= 0.02 * grabs
+
+
+class TestNewCluster:
+    @pytest.fixture(scope="class")
+    def release(self, kubelet):
+        with contextlib.closing(Release(kubelet, "shows")) as release:
+            release.install(f"store.url={release.store_url}")
+            yield release
+
+    @pytest.fixture(scope="class")
+    def show(self, release):
+        with contextlib.closing(Show(release)) as show:
+            yield show
+
+    def test_one_command_leads_to_grabs_at_the_users_own_nodes(self, release, show):
+        check_hops(release, show)
+        show.check()
+        assert "nothing" in release.downpour("recover", "--dry-run")
+        assert release.kubectl("get", "roles,rolebindings", "-o", "name") == ""
+
+    def test_it_grows_and_shrinks_without_a_restart(self, release, show):
+        before = release.pods()
+        release.upgrade("nodes=5")
+        assert [node["shards"] > 0 for node in release.status()["nodes"]] == [True] * 5
+        check_hops(release, show)
+        release.upgrade("nodes=3")
+        assert release.pods() == before
+        show.check()
+
+    def test_values_that_would_lose_data_or_stop_the_nodes_are_rejected(self, release, show):
+        release.rejects("shards=32", "`shards` cannot change from 16 to 32")
+        release.rejects("settings.DOWNPOUR_DRAIN=soon", "DOWNPOUR_DRAIN")
+        show.check()
+
+    def test_a_setting_restarts_each_node(self, release, show):
+        before = release.pods()
+        release.upgrade("settings.DOWNPOUR_EXTERNAL_WALLETS=external:bank,cores=2")
+        assert replaced(before, release.pods()) == sorted(before)
+        show.check()
+        check_hops(release, show)
+
+    def test_changed_secrets_need_no_restart(self, release, show):
+        before = release.pods()
+        new = {f"DOWNPOUR_{name}": secrets.token_hex(32)
+               for name in ("ADMIN_TOKEN", "ADMIN_READ_TOKEN", "TOKEN_KEY")}
+        release.kubectl("patch", "secret", "downpour", "--patch", json.dumps({"stringData": new}))
+        for pod in before:
+            eventually(lambda: "DOWNPOUR_TOKEN_KEY" in release.kubectl("logs", pod), 300)  # noqa: B023
+        show.key = new["DOWNPOUR_TOKEN_KEY"]
+        show.check()
+        assert release.pods() == before
+
+    def test_all_pods_are_killed_at_once(self, release, show):
+        # A forced deletion would start the new pods while the old ones may still run.
+        release.kubectl("delete", "pods", "-l", "app in (downpour, downpour-gateway)", "--now")
+        show.check()
+
+    def test_a_volume_is_lost(self, release, show):
+        release.kubectl("delete", "pvc", "data-downpour-1", "--wait=false")
+        release.kubectl("delete", "pod", "downpour-1", "--now")
+        show.check()
+        assert all(node["copies"] > 0 for node in release.status()["nodes"])
+
+    def test_a_backup_is_restored_into_a_new_database_and_new_volumes(self, release, show):
+        release.kubelet.apply({
+            "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"},
+            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+        }, namespace=release.namespace)
+        release.upgrade("backup.claim=backups,backup.keep=1")
+        for job in ("first", "second"):
+            saved = dict(show.wins)
+            release.kubectl("create", "job", job, "--from=cronjob/downpour-backup")
+            release.kubectl("wait", f"job/{job}", "--for=condition=Complete", "--timeout=9m")
+        *_, name, _, _, _, kept = release.kubectl("logs", "job/second").split()
+        assert name == kept + ";"
+        show.check()
+        with show.turn:
+            release.helm("uninstall", "downpour", "--wait", "--cascade=foreground")
+            release.kubectl("delete", "pvc", *(f"data-downpour-{n}" for n in range(5)),
+                            "--ignore-not-found")
+            release.kubelet.add_volumes(3)
+            release.database = "restored"
+            url = release.kubelet.create_database(release.database)
+            release.install(f"store.url={url},backup.claim=backups,backup.restore=latest")
+            assert release.downpour("rain", "list", "--state", "paused").split() == ["show"]
+            release.downpour("rain", "resume", "show")
+            show.check_nodes(saved)
+            show.wins = saved
+        show.check()
+
+
+def test_each_zone_has_its_nodes_and_no_shard_has_both_copies_in_one(kubelet):
+    is_over = threading.Event()
+
+    def play_all_zones(release):
+        """The one machine moves to the zone of each pod that waits for it."""
+        while not is_over.wait(2):
+            zones = release.kubectl("get", "pods", "--field-selector=status.phase=Pending", "-o",
+                                    "jsonpath={.items[*].metadata.labels.downpour/zone}").split()
+            if zones:
+                kubelet.kubectl("label", "node/machine", "--overwrite",
+                                f"topology.kubernetes.io/zone={min(zones)}")
+
+    with contextlib.closing(Release(kubelet, "zones")) as release:
+        (mover := threading.Thread(target=play_all_zones, args=[release])).start()
+        try:
+            release.install(f"store.url={release.store_url},nodes=4,zones={{a,b}}")
+        finally:
+            is_over.set()
+            mover.join()
+        with contextlib.closing(Show(release)) as show:
+            release.rejects("zones={a,c}", "`zones` cannot change")
+            release.upgrade("nodes=3")
+            assert sorted(release.pods()) == ["downpour-a-0", "downpour-a-1", "downpour-b-0"]
+            show.check()
+        # Only then does zone b's one node have a copy of every shard.
+        assert {node["name"]: node["copies"] for node in release.status()["nodes"]}[
+            "downpour-b-0"] == 16
+
+
+def start_as_released(release):
+    """Follows the previous release's guide, with a manifest that fits on one small machine."""
+    text = run("git", "-C", ROOT, "show", f"{PREVIOUS_COMMIT}:topology/deploy/kubernetes.yaml").stdout
+    text = text.replace("shards: 256", "shards: 16").replace("cores: 2", "cores: 1")
+    *_, stateful_set = objects = list(yaml.safe_load_all(text))
+    pod = stateful_set["spec"]["template"]["spec"]
+    del pod["affinity"]
+    pod["containers"][0] |= {"image": f"{IMAGE}:{PREVIOUS}", "resources": SMALL}
+    values = {f"DOWNPOUR_{name}": secrets.token_hex(32)
+              for name in ("CLUSTER_KEY", "TOKEN_KEY", "ADMIN_TOKEN", "ADMIN_READ_TOKEN")}
+    values |= SETTINGS | {"DOWNPOUR_STORE_URL": release.store_url,
+                          "DOWNPOUR_RESP_USERS": f"app:{secrets.token_hex(16)}:app"}
+    release.kubectl("create", "secret", "generic", "downpour", *(
+        f"--from-literal={name}={json.dumps(value).strip(chr(34))}" for name, value in values.items()))
+    release.kubelet.apply(*objects, namespace=release.namespace)
+
+
+class TestReleasedManifest:
+    @pytest.fixture(scope="class")
+    def release(self, kubelet):
+        image = quick_packages.pack(ROOT, previous_binary(), PREVIOUS, "image",
+                                    kubelet.directory / PREVIOUS)
+        kubelet.load(image, f"{IMAGE}:{PREVIOUS}")
+        with contextlib.closing(Release(kubelet, "released")) as release:
+            start_as_released(release)
+            release.status()
+            yield release
+
+    @pytest.fixture(scope="class")
+    def show(self, release):
+        with contextlib.closing(Show(release, service="downpour")) as show:
+            yield show
+
+    def versions(self, release):
+        """The pods' tags, and the cluster's protocol."""
+        images = release.kubectl("get", "pods", "-l", "app=downpour", "-o",
+                                 "jsonpath={.items[*].spec.containers[0].image}")
+        return {image.split(":")[1] for image in images.split()}, release.status()["protocol"]
+
+    def test_it_is_taken_over_with_its_volumes(self, release, show):
+        show.wait_for(20)
+        claims = release.kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.volumeName}")
+        release.install(
+            f"store.existingSecret=downpour,tls.enabled=false,protocol={FORMER},"
+            f"image.tag={PREVIOUS},image.toolsTag=new", "--take-ownership", "--force-conflicts")
+        assert release.kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.volumeName}") == claims
+        show.service, show.targets = "downpour-gateway", []
+        check_hops(release, show)
+        assert self.versions(release) == ({PREVIOUS}, FORMER)
+
+    def test_a_new_image_is_rolled_back(self, release, show):
+        release.upgrade("image.tag=new")
+        assert self.versions(release) == ({"new"}, FORMER)
+        show.check()
+        release.helm("rollback", "downpour", "--wait")
+        assert self.versions(release) == ({PREVIOUS}, FORMER)
+        show.wait_for(20)
+
+    def test_a_finished_upgrade_has_no_way_back(self, release, show):
+        release.rejects("image.tag=new,protocol=null", "for good")
+        release.upgrade(f"image.tag=new,protocol={TODAYS}")
+        eventually(lambda: self.versions(release) == ({"new"}, TODAYS))
+        before = release.pods()
+        back = release.helm("rollback", "downpour", 1, check=False)
+        assert back.returncode != 0 and release.pods() == before
+        assert "is finished" in release.kubectl("logs", "job/downpour-shrink")
+        show.check()
+
+    def test_tls_is_turned_on(self, release, show):
+        release.upgrade("tls.enabled=true")
+        show.check()
+        check_hops(release, show)
