@@ -3,6 +3,7 @@ import CLICluster
 import CLIDeclared
 import CLIDemo
 import CLIInit
+import CLIInstall
 import CLIKubernetes
 import CLILoad
 import CLISettings
@@ -29,7 +30,7 @@ struct Downpour: AsyncParsableCommand {
                 name: "Starter",
                 subcommands: [
                     DemoCommand.self, InitCommand.self, NodeCommand.self, MarketCommand.self,
-                    TokenCommand.self, AccountCommand.self,
+                    InstallCommand.self, TokenCommand.self, AccountCommand.self,
                 ]),
             CommandGroup(
                 name: "Application",
