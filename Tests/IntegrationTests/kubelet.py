@@ -122,7 +122,7 @@ class Kubelet:
         """Takes an image of topology/package."""
         ctr = "ctr --namespace k8s.io images"
         run(*self.enter, "sh", "-c", f"gzip -dc {image} | {ctr} import - && "
-            f"{ctr} tag $({ctr} list -q | grep /downpour:latest) docker.io/{name}")
+            f"{ctr} tag --force docker.io/library/downpour:latest docker.io/{name}")
 
     def add_volumes(self, count: int) -> None:
         """Empty local volumes, which any claim without a class can bind."""

@@ -77,7 +77,7 @@ struct ReleaseStateTests {
     {
         let set = """
             {"metadata": {"name": "d", "uid": "u", "generation": 2},
-             "spec": {"replicas": \(replicas), "updateStrategy": {"type": "OnDelete"}},
+             "spec": {"replicas": \(replicas)},
              "status": {"observedGeneration": \(observed), "updateRevision": "new"}}
             """
         return ReleaseState(

@@ -23,13 +23,8 @@ struct ConfigMapObject: Decodable {
 
 struct StatefulSetObject: Decodable {
     struct Spec: Decodable {
-        struct Strategy: Decodable {
-            let type: String
-        }
-
         let serviceName: String?
         let replicas: Int
-        let updateStrategy: Strategy
     }
 
     struct Status: Decodable {

@@ -39,7 +39,7 @@ struct PrepareJob: AsyncParsableCommand {
     /// Keeps Kubernetes from restarting the pods of 0.9.0's manifest by its own timer.
     private func takeOver(_ api: KubernetesAPI) async throws {
         guard let set: StatefulSetObject = try await api.get(.statefulsets, release),
-            set.spec.updateStrategy.type != "OnDelete"
+            set.metadata.labels?["downpour/release"] == nil
         else { return }
         let pods: [PodObject] = try await api.list(.pods, app: release)
         guard !tls || pods.allSatisfy(\.hasTLS) else {

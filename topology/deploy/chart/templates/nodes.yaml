@@ -58,6 +58,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .name }}
+  # It tells the Job `prepare` that there is nothing to take over.
+  labels: {downpour/release: {{ $name }}}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .replicas }}
