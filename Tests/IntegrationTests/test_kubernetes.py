@@ -122,8 +122,7 @@ class TestNewCluster:
         show.check()
         with show.turn:
             release.helm("uninstall", "downpour", "--wait", "--cascade=foreground")
-            release.kubectl("delete", "pvc", *(f"data-downpour-{n}" for n in range(5)),
-                            "--ignore-not-found")
+            release.kubectl("delete", "pvc", "-l", "app=downpour")
             release.kubelet.add_volumes(3)
             release.database = "restored"
             url = release.kubelet.create_database(release.database)

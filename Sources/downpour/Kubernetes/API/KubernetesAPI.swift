@@ -53,8 +53,12 @@ struct KubernetesAPI {
     }
 
     /// An object that has the name already stays as it is.
-    func create(_ resource: Resource, _ name: String, _ fields: [String: Any]) async throws {
-        let object = fields.merging(["metadata": ["name": name]]) { $1 }
+    func create(
+        _ resource: Resource, _ name: String, labels: [String: String] = [:],
+        _ fields: [String: Any]
+    ) async throws {
+        let metadata: [String: Any] = ["name": name, "labels": labels]
+        let object = fields.merging(["metadata": metadata]) { $1 }
         try await call("POST", resource, "", object, accepting: [409])
     }
 

@@ -108,6 +108,9 @@ struct PrepareJob: AsyncParsableCommand {
             throw JobFailure("nodes of \(release) still run; a restore needs all of them gone")
         }
         let fields = ["spec": try JSONSerialization.jsonObject(with: Data(spec.utf8))]
-        for node in nodes { try await api.create(.persistentvolumeclaims, "data-" + node, fields) }
+        for node in nodes {
+            let labels = ["app": release]
+            try await api.create(.persistentvolumeclaims, "data-" + node, labels: labels, fields)
+        }
     }
 }
