@@ -7,6 +7,8 @@ import json
 import re
 import subprocess
 import tarfile
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -146,3 +148,8 @@ class Kubelet:
         """Moves the calling thread into the pods' network."""
         with open(f"/proc/{self.pid}/ns/net", "rb") as network:
             assert ctypes.CDLL(None).setns(network.fileno(), CLONE_NEWNET) == 0
+
+    def inside(self, work: Callable[[], Any]) -> Any:
+        """Calls a function in that network."""
+        with ThreadPoolExecutor(1, initializer=self.join_network) as thread:
+            return thread.submit(work).result()

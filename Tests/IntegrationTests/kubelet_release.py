@@ -23,7 +23,7 @@ IMAGE = "local/downpour"
 SMALL = {"requests": {"cpu": "10m", "memory": "64Mi"}}
 # All pods share the machine's processors with Kubernetes, so a slow node is no fault.
 SETTINGS = {"DOWNPOUR_DRAIN": "4s", "DOWNPOUR_SEGMENT_BYTES": 2097152,
-            "DOWNPOUR_SIDELINE_SLOW_NODES": False}
+            "DOWNPOUR_SIDELINE_SLOW_NODES": "off"}
 VALUES = {
     "image": {"repository": IMAGE, "tag": "new", "pullPolicy": "Never"},
     "shards": 16, "cores": 1, "oneNodePerMachine": False, "settings": SETTINGS,
@@ -49,8 +49,8 @@ class Release:
 
     def helm(self, *words: object, check: bool = True) -> subprocess.CompletedProcess[str]:
         result: subprocess.CompletedProcess[str] = run(
-            *self.kubelet.enter, "helm", "--namespace", self.namespace, *words, "--timeout=20m",
-            check=False, timeout=4000)
+            *self.kubelet.enter, "helm", "--namespace", self.namespace, words[0], "--timeout=20m",
+            *words[1:], check=False, timeout=4000)
         assert not check or result.returncode == 0, result.stderr + self.report()
         return result
 
@@ -71,8 +71,8 @@ class Release:
 
     def report(self) -> str:
         """The pods, and the ends of their logs."""
-        script = ("kubectl -n $0 get pods -o wide; for pod in $(kubectl -n $0 get pods -o name); do "
-                  "kubectl -n $0 logs --all-containers --prefix --tail 15 $pod; done")
+        script = ("k=\"kubectl -n $0\"; $k get pods -o wide; for pod in $($k get pods -o name); "
+                  "do $k logs --all-containers --prefix --ignore-errors --tail 15 $pod; done")
         return str(run(*self.kubelet.enter, "sh", "-c", script, self.namespace, check=False).stdout)
 
     def pods(self, app: str = "downpour") -> dict[str, str]:
@@ -89,9 +89,14 @@ class Release:
         """Waits for a healthy cluster."""
         return json.loads(eventually(lambda: self.downpour("cluster", "status", "--json"), 300))
 
-    def secret(self, key: str) -> str:
-        data = json.loads(self.kubectl("get", "secret", "downpour", "-o", "json"))["data"]
+    def secret(self, key: str, name: str = "downpour") -> str:
+        data = json.loads(self.kubectl("get", "secret", name, "-o", "json"))["data"]
         return base64.b64decode(data[key]).decode()
+
+    def address_of(self, app: str) -> str:
+        """That of the newest pod."""
+        return self.kubectl("get", "pods", "-l", f"app={app}", "--sort-by=.status.startTime", "-o",
+                            "jsonpath={.items[-1].status.podIP}")
 
     def counts_of_grabs(self) -> tuple[float, float]:
         """Those that nodes have sent on to another, and all."""
@@ -121,13 +126,16 @@ class Show:
         self.failures: list[str] = []
         self.longest_seconds = 0.0
         self.is_over = threading.Event()
+        # The gateway's certificates, which have no pod's address.
+        self.trust = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.trust.check_hostname = False
         self.turn = threading.Lock()
-        self.targets: list[tuple[str, int]] = []
+        self.targets: list[tuple[str, int, str]] = []
         release.downpour("rain", "create", "show", "--amount", 10_000_000, "--count", 100_000)
         self.thread = threading.Thread(target=self.play, daemon=True)
         self.thread.start()
 
-    def find_targets(self) -> list[tuple[str, int]]:
+    def find_targets(self) -> list[tuple[str, int, str]]:
         """The Service's ready endpoints, since there is no kube-proxy."""
         directory = self.release.kubelet.directory
         token = yaml.safe_load((directory / "kubeconfig").read_text())["users"][0]["user"]["token"]
@@ -138,8 +146,8 @@ class Show:
                 f"slices?labelSelector=kubernetes.io/service-name={self.service}",
                 headers=bearer(token))
             slices = json.load(api.getresponse())["items"]
-        return [(end["addresses"][0], port["port"]) for one in slices
-                for port in one["ports"] or [] if port["name"] == "http"
+        return [(end["addresses"][0], port["port"], port["name"]) for one in slices
+                for port in one["ports"] or [] if port["name"].startswith("http")
                 for end in one["endpoints"] or [] if end["conditions"]["ready"]]
 
     def call(self, user: int, method: str, path: str) -> Any:
@@ -147,9 +155,11 @@ class Show:
         deadline, last = time.monotonic() + self.PATIENCE_SECONDS, "no endpoint"
         while time.monotonic() < deadline and not self.is_over.is_set():
             self.targets = self.targets or self.find_targets()
-            for target in self.targets:
+            for host, port, scheme in self.targets:
+                link = (http.client.HTTPConnection(host, port, 10) if scheme == "http" else
+                        http.client.HTTPSConnection(host, port, timeout=10, context=self.trust))
                 try:
-                    with contextlib.closing(http.client.HTTPConnection(*target, 10)) as link:
+                    with contextlib.closing(link):
                         link.request(method, path, headers=headers)
                         reply = link.getresponse()
                         last = reply.read().decode()
@@ -187,16 +197,10 @@ class Show:
 
     def check_nodes(self, wins: dict[int, int]) -> None:
         """The nodes give each of these winners the same packet again."""
-        told = {}
-
-        def ask() -> None:
-            self.release.kubelet.join_network()
-            for user in wins:
-                reply = self.call(user, "POST", "/v1/rains/show/grab")
-                told[user] = (reply.get("outcome"), reply.get("amount"))
-        (thread := threading.Thread(target=ask)).start()
-        thread.join()
-        assert told == {user: ("repeat", fen) for user, fen in wins.items()}
+        replies = self.release.kubelet.inside(
+            lambda: [self.call(user, "POST", "/v1/rains/show/grab") for user in wins])
+        assert [(one.get("outcome"), one.get("amount")) for one in replies] == [
+            ("repeat", fen) for fen in wins.values()]
 
     def check(self) -> None:
         """No grab has failed, and the store, the journals and the nodes have every win."""
@@ -209,7 +213,8 @@ class Show:
                 "SELECT user, owed_fen FROM v1_claims WHERE pool = 'show'", self.release.database)
             return wins.items() - {(int(user), int(fen)) for user, fen in rows}
         eventually(lambda: not missing(), 120, "every win in the store")
-        assert json.loads(eventually(lambda: self.release.downpour("audit", "--json"), 120))["clean"]
+        audit = eventually(lambda: self.release.downpour("audit", "--json"), 120)
+        assert json.loads(audit)["clean"]
         self.check_nodes(dict(list(wins.items())[::max(1, len(wins) // 100)]))
         print(f"{len(wins)} wins; the slowest grab took {self.longest_seconds:.1f} s")
         self.longest_seconds = 0

@@ -4,6 +4,8 @@ import contextlib
 import json
 import secrets
 import shutil
+import socket
+import ssl
 import tempfile
 import threading
 from pathlib import Path
@@ -12,7 +14,7 @@ import pytest
 import yaml
 
 import quick_packages
-from kubelet import Kubelet
+from kubelet import CHART, Kubelet
 from kubelet_release import IMAGE, SETTINGS, SMALL, Release, Show
 from node import ROOT, eventually
 from releases import FORMER, PREVIOUS, PREVIOUS_COMMIT, TODAYS, previous_binary
@@ -64,6 +66,20 @@ class TestNewCluster:
         assert "nothing" in release.downpour("recover", "--dry-run")
         assert release.kubectl("get", "roles,rolebindings", "-o", "name") == ""
 
+    def test_a_back_end_trusts_the_services_name_and_a_nodes_address(self, release):
+        trust = ssl.create_default_context(cadata=release.secret("tls.crt", "downpour-authority"))
+        trust.verify_flags |= ssl.VERIFY_X509_STRICT
+        address = release.address_of("downpour")
+        password = release.secret("DOWNPOUR_RESP_USERS").split(":")[1]
+
+        def sign_in(name):
+            with trust.wrap_socket(socket.create_connection((address, 7601)),
+                                   server_hostname=name) as link:
+                link.sendall(f"AUTH app {password}\r\n".encode())
+                return link.recv(100)
+        for name in (address, "downpour", "downpour.shows.svc.cluster.local"):
+            assert release.kubelet.inside(lambda: sign_in(name)) == b"+OK\r\n"  # noqa: B023
+
     def test_it_grows_and_shrinks_without_a_restart(self, release, show):
         before = release.pods()
         release.upgrade("nodes=5")
@@ -96,6 +112,34 @@ class TestNewCluster:
         show.check()
         assert release.pods() == before
 
+    def test_the_gateway_takes_up_a_renewed_certificate(self, release, show, directory):
+        def renew():
+            key, pem = directory / "tls.key", directory / "tls.crt"
+            run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                "-nodes", "-subj", f"/CN={secrets.token_hex(4)}", "-keyout", key, "-out", pem)
+            show.trust.load_verify_locations(pem)
+            release.kubelet.apply({
+                "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "edge"},
+                "stringData": {file.name: file.read_text() for file in (key, pem)},
+            }, namespace=release.namespace)
+            return pem.read_text()
+
+        renew()
+        release.upgrade("gateway.tlsSecret=edge")
+        gateway, renewed = (release.address_of("downpour-gateway"), 8080), renew()
+        eventually(lambda: release.kubelet.inside(
+            lambda: ssl.get_server_certificate(gateway)) == renewed, 300)
+        show.check()
+
+    def test_a_rollback_mends_an_upgrade_that_is_stuck(self, release, show):
+        before = release.pods()
+        release.helm("upgrade", "downpour", CHART, "--reuse-values", "--timeout=90s", "--set",
+                     "resources.requests.cpu=1000", check=False)
+        eventually(lambda: "(Pending)" in release.kubectl("logs", "job/downpour-apply"), 300)
+        release.helm("rollback", "downpour", "--wait")
+        assert replaced(before, release.pods()) == ["downpour-0"]
+        show.check()
+
     def test_all_pods_are_killed_at_once(self, release, show):
         # A forced deletion would start the new pods while the old ones may still run.
         release.kubectl("delete", "pods", "-l", "app in (downpour, downpour-gateway)", "--now")
@@ -110,7 +154,8 @@ class TestNewCluster:
     def test_a_backup_is_restored_into_a_new_database_and_new_volumes(self, release, show):
         release.kubelet.apply({
             "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"},
-            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+            "spec": {"accessModes": ["ReadWriteOnce"],
+                     "resources": {"requests": {"storage": "1Gi"}}},
         }, namespace=release.namespace)
         release.upgrade("backup.claim=backups,backup.keep=1")
         for job in ("first", "second"):
@@ -165,7 +210,8 @@ def test_each_zone_has_its_nodes_and_no_shard_has_both_copies_in_one(kubelet):
 
 def start_as_released(release):
     """Follows the previous release's guide, with a manifest that fits on one small machine."""
-    text = run("git", "-C", ROOT, "show", f"{PREVIOUS_COMMIT}:topology/deploy/kubernetes.yaml").stdout
+    manifest = f"{PREVIOUS_COMMIT}:topology/deploy/kubernetes.yaml"
+    text = run("git", "-C", ROOT, "show", manifest).stdout
     text = text.replace("shards: 256", "shards: 16").replace("cores: 2", "cores: 1")
     *_, stateful_set = objects = list(yaml.safe_load_all(text))
     pod = stateful_set["spec"]["template"]["spec"]
@@ -176,7 +222,7 @@ def start_as_released(release):
     values |= SETTINGS | {"DOWNPOUR_STORE_URL": release.store_url,
                           "DOWNPOUR_RESP_USERS": f"app:{secrets.token_hex(16)}:app"}
     release.kubectl("create", "secret", "generic", "downpour", *(
-        f"--from-literal={name}={json.dumps(value).strip(chr(34))}" for name, value in values.items()))
+        f"--from-literal={name}={value}" for name, value in values.items()))
     release.kubelet.apply(*objects, namespace=release.namespace)
 
 
