@@ -35,7 +35,7 @@ def write_image(folder: Path, name: str, command: list[str], programs: list[str]
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w", dereference=True) as files:
         files.add(busybox, "bin/busybox")
-        for tool in ("sh", "sleep", "cat", "cksum", "rm", "ls"):
+        for tool in ("sh", "sleep", "cat", "sha256sum", "rm", "ls"):
             link = tarfile.TarInfo(f"bin/{tool}")
             link.type, link.linkname = tarfile.SYMTYPE, "busybox"
             files.addfile(link)

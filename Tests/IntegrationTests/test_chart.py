@@ -1,5 +1,6 @@
 """The Helm chart, linted and rendered. test_kubernetes.py runs it."""
 
+import functools
 import json
 
 import pytest
@@ -17,6 +18,7 @@ ALL = {
     "gateway": {"tlsSecret": "edge", "trustedProxies": ["10.0.1.0/24"]}}
 
 
+@functools.cache
 def render(*options):
     text = run(helm_program(), "template", "downpour", CHART, *REQUIRED, *options).stdout
     return {(one["kind"], one["metadata"]["name"]): one
@@ -54,6 +56,15 @@ def test_all_options_together_give_a_valid_topology_and_the_same_pods(directory)
     [job] = objects["ServiceMonitor", "downpour"]["spec"]["endpoints"][0]["relabelings"][:1]
     down = objects["PrometheusRule", "downpour"]["spec"]["groups"][0]["rules"][0]
     assert f'job="{job["replacement"]}"' in down["expr"]
+
+
+def test_the_gateway_has_all_routes_of_the_example_for_nginx():
+    def routes(text):
+        return text[text.index("recursive_error_pages"):].split()
+
+    rendered = render()["ConfigMap", "downpour-gateway"]["data"]["nginx.conf"]
+    assert routes(rendered) == routes((CHART.parent / "nginx.conf").read_text())
+    assert "ssl_certificate" not in rendered and "/var/" not in rendered
 
 
 @pytest.mark.parametrize("wrong, message", [

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs nginx, and reloads it whenever the list of nodes or its certificate has changed.
-state() { cat /run/lists/nginx-nodes.conf /run/tls/tls.crt /run/tls/tls.key 2>/dev/null | cksum; }
+state() { cat /run/lists/nginx-nodes.conf /run/tls/tls.crt /run/tls/tls.key 2>/dev/null | sha256sum; }
 
 trap 'exit 0' TERM QUIT
 until [ -e /run/lists/nginx-nodes.conf ]; do sleep 1; done

@@ -17,7 +17,7 @@
     "include nginx-nodes.conf;" (join "\n    " $http)
     "listen 443 ssl http2" (empty $gateway.tlsSecret | ternary "listen 8080" "listen 8080 ssl http2")
     " *listen \\[::\\]:443.*\n" ""
-    "(?s)ssl_certificate .*downpour.key;" (empty $gateway.tlsSecret | ternary "" "ssl_certificate /run/tls/tls.crt;\n        ssl_certificate_key /run/tls/tls.key;") }}
+    "ssl_certificate .*\n *ssl_certificate_key .*" (empty $gateway.tlsSecret | ternary "" "ssl_certificate /run/tls/tls.crt;\n        ssl_certificate_key /run/tls/tls.key;") }}
 {{- $configuration := include "downpour.edit" (dict "text" (.Files.Get "files/nginx.conf") "edits" $edits) }}
 {{- $scheme := empty $gateway.tlsSecret | ternary "HTTP" "HTTPS" }}
 apiVersion: v1
