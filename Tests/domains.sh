@@ -88,7 +88,7 @@ select_domain() {
             domain_files=(simulate 'capacity_*' 'load*')
             ;;
         operations)
-            domain_units=()
+            domain_units=(RolloutTests)
             domain_files=(
                 'front*' 'packages*' 'deploy*' build_progress container_health 'manual*'
                 without_checkout systems supervision outbound_proxy run_script chart kubernetes
