@@ -445,6 +445,10 @@ targets += layer(
             "HTTPCalls", "NodeRuntime", "Pools", "Quantities", "Rooms", "ArgumentParser", "Logging"
         ),
         module(
+            "CLIKubernetes", at: "Kubernetes", uses: "CLIShared", "CLITopology", "COpenSSL",
+            "EdgeAdmin", "EdgeCluster", "EdgeTypes", "HTTPCalls", "Rollout", "StrictYAML",
+            "TopologyFiles", "ArgumentParser"),
+        module(
             "CLIDemo", at: "Demo", uses: "Authentication", "CLILoad", "CLIPools", "CLIShared",
             "CLIStore", "Audit",
             "COpenSSL", "ChildNodes", "EdgeAdmin", "EdgeLedger", "EdgeReconciler", "EdgeServer",
@@ -462,7 +466,7 @@ targets += layer(
             "CLIInstall",
             "CLILoad", "CLISettings", "CLIShared", "CLISimulate", "CLIStore", "CLITopology",
             "COpenSSL", "ChildNodes", "Market", "EdgeTypes", "Supervision", "ArgumentParser",
-            "Logging"),
+            "CLIKubernetes", "Logging"),
     ])
 
 // MARK: Simulators and tests
@@ -585,6 +589,9 @@ targets += layer(
             "EventDelivery", "EventQueues", "PersonalData", "RedisStore", "RedisSync",
             "StoreQueries", "Bills",
             "StoreRetention", "TestRun", "EdgeCluster", "GRDB"),
+        test(
+            "KubernetesTests", uses: "CLIKubernetes", "EdgeCluster", "Rollout",
+            "TopologyFiles"),
         test("EdgeWebSocketTests", uses: "EdgeWebSocket"),
         test(
             "EdgeServerTests", uses: "Coordinator", "EdgeServer", "EdgeStores", "EdgeWire",

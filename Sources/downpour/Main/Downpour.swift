@@ -4,6 +4,7 @@ import CLIDeclared
 import CLIDemo
 import CLIInit
 import CLIInstall
+import CLIKubernetes
 import CLILoad
 import CLISettings
 import CLIShared
@@ -53,7 +54,7 @@ struct Downpour: AsyncParsableCommand {
                 name: "Testing",
                 subcommands: [
                     LoadCommand.self, SimulateCommand.self, LoadWorker.self, ManualSettings.self,
-                    ManualCommands.self, Declarations.self,
+                    ManualCommands.self, Declarations.self, KubernetesCommand.self,
                 ]),
         ])
 
