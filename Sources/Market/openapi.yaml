@@ -1605,7 +1605,15 @@ paths:
         - {name: state, in: query, schema: {$ref: "#/components/schemas/OrderState"}}
         - {name: dispute, in: query, schema: {type: string, enum: [open, withdrawn, rejected, refunding, refunded]}}
         - {name: shipment, in: query, schema: {type: string, enum: [preparing, shipped, delivered, cancelled]}}
-        - {name: queue, in: query, description: Only the orders that wait for an operator for this reason., schema: {type: string, enum: [dispute, held, unconfirmed]}}
+        - {name: queue, in: query, schema: {$ref: "#/components/schemas/OrderQueue"}}
+        - name: q
+          in: query
+          description: >-
+            For the roles `seller` and `operator`. An order's number, a buyer's id or whole name, a recipient's whole name or phone,
+            a tracking number, or a part of a title. A search reads a limited number of orders, so a short or empty page can have a `next`.
+          schema: {type: string, minLength: 1, maxLength: 120}
+        - {name: since, in: query, description: Searches for the orders that were placed from this time on. It needs `until`., schema: {$ref: "#/components/schemas/Id"}}
+        - {name: until, in: query, description: At most 25 hours after `since`., schema: {type: integer, minimum: 1}}
         - {name: room, in: query, schema: {type: string, minLength: 1, maxLength: 64}}
         - $ref: "#/components/parameters/cursor"
         - $ref: "#/components/parameters/limit"
@@ -1620,6 +1628,7 @@ paths:
                 properties:
                   items: {type: array, items: {$ref: "#/components/schemas/Order"}}
                   next: {$ref: "#/components/schemas/Id"}
+                  names: {type: object, description: "The parties' names by their ids, for the roles `seller` and `operator`.", additionalProperties: {type: string}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/order-terms:
     get:
@@ -1637,7 +1646,9 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/order-queues:
     get:
-      summary: How many orders wait for an operator, and since when. For operators.
+      summary: How many orders wait, and since when. A seller's counts stop at 10,000.
+      parameters:
+        - {name: role, in: query, schema: {type: string, enum: [seller, operator], default: operator}}
       responses:
         "200":
           description: The queues.
@@ -1652,7 +1663,7 @@ paths:
                     items:
                       type: object
                       required: [queue, count]
-                      properties: {queue: {type: string, enum: [dispute, held, unconfirmed]}, count: {type: integer}, since: {type: integer}}
+                      properties: {queue: {$ref: "#/components/schemas/OrderQueue"}, count: {type: integer}, since: {type: integer}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/orders/{id}:
     get:
@@ -3232,6 +3243,12 @@ components:
         decisionReason: {type: string}
         createdAt: {type: integer}
         changedAt: {type: integer}
+    OrderQueue:
+      type: string
+      description: >-
+        Operators have `dispute`, `held`, `unconfirmed` and `refund`, which has the refunds that are stuck.
+        Sellers have `ship`, `request` (for their reply, or their receipt of a return), `held` and `refund`.
+      enum: [dispute, held, unconfirmed, refund, ship, request]
     Order:
       type: object
       description: Amounts are for the whole quantity.
@@ -3281,6 +3298,11 @@ components:
         refunded: {type: integer, description: What has reached the buyer again.}
         refunding: {type: integer, description: What is on its way to the buyer.}
         refundRejected: {type: integer, description: What the buyer is still owed after the provider has rejected a refund.}
+        refundUnfunded: {type: integer, description: A granted refund that neither the seller nor the reserve can pay yet.}
+        status:
+          type: string
+          description: What to tell people. It sums up the state, the shipment and the refunds.
+          enum: [unpaid, processing, to-ship, shipped, delivered, completed, requested, refunding, refund-stuck, refunded, partly-refunded, cancelled, expired, checking]
         shippingKept: {type: integer, description: The shipping fee of a cancelled order that stays for the rest of its parcel.}
         revision: {type: string, description: Send it with a step.}
         steps:

@@ -104,7 +104,7 @@ struct Operations: Sendable {
 
     private func addOrderQueues(to page: inout MetricsPage) async {
         let lengths = try? await withDeadline(.seconds(3), for: "the database") {
-            try await OperatorQueue.lengths(platform)
+            try await OrderQueue.lengths(for: nil, platform)
         }
         let nowMs = platform.clock.nowMs
         page.begin("orders_waiting", "gauge", "Orders that wait for an operator.")

@@ -32,6 +32,7 @@ enum Services {
         Orders.afterSaleMigration,
         Orders.stepsMigration,
         .settings,
+        Orders.deskMigration,
     ]
 
     static func register(in registry: inout Registry, isDemo: Bool = false) async throws {

@@ -143,7 +143,7 @@ struct Migration: Sendable {
             let existing: SQL =
                 isMySQL
                 ? "SHOW COLUMNS FROM \(raw: table) WHERE Field = \(name)"
-                : "SELECT name FROM pragma_table_info(\(table)) WHERE name = \(name)"
+                : "SELECT name FROM pragma_table_xinfo(\(table)) WHERE name = \(name)"
             guard try db.row(existing) == nil else { return }
             try db.execute("ALTER TABLE \(raw: table) ADD COLUMN \(raw: name) \(raw: type)")
         case .fill(let statement): try db.execute(statement)

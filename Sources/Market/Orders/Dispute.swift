@@ -35,6 +35,8 @@ struct Dispute: Encodable, Sendable {
     let verdict: String?
     /// The fen that go back to the buyer.
     let refund: Int64?
+    /// The same amount while no wallet can pay it, and 0 otherwise.
+    let unfundedFen: Int64
     let closedBy: Decider?
     let openedAt: Int64
     /// Nil unless it is open.
@@ -66,6 +68,7 @@ struct Dispute: Encodable, Sendable {
         reply = row.optionalText("seller_reply")
         verdict = row.optionalText("verdict")
         refund = row.optionalInteger("refund")
+        unfundedFen = state == .refunding && row.flag("unfunded_ms") ? refund ?? 0 : 0
         closedBy = Decider(rawValue: row.text("closed_by"))
         decidedBy = row.optionalInteger("decided_by")
         openedAt = row.integer("disputed_ms")

@@ -59,11 +59,14 @@ struct Order: Encodable, Sendable {
     private let refundUnderWay: Int64
     /// What the buyer is owed after the provider has rejected its refund.
     let refundRejected: Int64
+    /// A granted refund that neither the seller nor the reserve can pay yet.
+    let refundUnfunded: Int64
     /// The part of `shipping` that a cancellation does not refund; see `SharedShipping`.
     let shippingKept: Int64
     /// True while a case of the edge's cashier holds the money of a paid order.
     let hasCase: Bool
 
+    private(set) var status = OrderStatus.processing
     private(set) var steps: [String: [OrderStep]] = [:]
     /// A digest of what a person looks at before a step.
     private(set) var revision = ""
@@ -101,7 +104,7 @@ struct Order: Encodable, Sendable {
         case variant, shipping, checkout, payTogether
         case createdAt, expiresAt, shipment, product, sale, item, address, dispute, completesAt
         case deadline, held, addressChanges
-        case paidBy, refunded, refundRejected, shippingKept, steps, revision
+        case paidBy, refunded, refundRejected, refundUnfunded, shippingKept, status, steps, revision
         case refundUnderWay = "refunding"
     }
 
@@ -142,6 +145,7 @@ struct Order: Encodable, Sendable {
         refunded = row.integer("refunded_fen") + transferred
         refunding = row.integer("refunding_fen")
         (refundRejected, shippingKept) = (row.integer("rejected_fen"), row.integer("kept_shipping"))
+        refundUnfunded = dispute?.unfundedFen ?? 0
         refundUnderWay = max(0, refunding - refundRejected)
         hasCase = (state == .paid || state == .completed) && row.flag("has_case")
         exportedRevision = row.optionalText("exported_revision")
@@ -158,6 +162,7 @@ struct Order: Encodable, Sendable {
         addressChanges = row.integer("address_changes")
         deadline = OrderRules.deadline(of: self)
         if deadline?.outcome == .complete { completesAt = deadline?.at }
+        status = OrderStatus(self)
         steps = OrderStep.offered(for: self)
         // The letter keeps a spreadsheet from reading it as a number.
         revision = "r" + Crypto.digest(visibleFacts).prefix(15)

@@ -78,7 +78,7 @@ struct OrderClocks: Sendable {
             try Dispute.update("due_stage = \(stage), stage_due_ms = \(dueMs)", of: id, in: db)
             if stage == .operator {
                 try Dispute.update("escalated_ms = \(nowMs)", of: id, in: db)
-                try OperatorQueue.dispute.announce(order, nowMs: nowMs, in: db)
+                try OrderQueue.dispute.announce(order, nowMs: nowMs, in: db)
             }
             if announcing, stage == .seller { try flow.notify(.replyDue, of: id, in: db) }
             hasStarted = true
@@ -96,7 +96,7 @@ struct OrderClocks: Sendable {
         guard held != order.held else { return false }
         try order.set("held_for = \(held), held_ms = \(nowMs)", in: db)
         try flow.notify(held == nil ? .resumed : .held, of: order.id, key: String(nowMs), in: db)
-        if held != nil { try OperatorQueue.held.announce(order, nowMs: nowMs, in: db) }
+        if held != nil { try OrderQueue.held.announce(order, nowMs: nowMs, in: db) }
         return true
     }
 

@@ -86,15 +86,18 @@ struct OrderExport: Sendable {
     }
 
     private static func state(of order: Order) -> (zh: String, en: String) {
-        if order.hasCase { return ("待平台核实", "To be checked") }
-        if order.isDisputed { return ("售后处理中", "Refund requested") }
-        switch order.state {
-        case .paid where order.shipment?.state != .preparing: return ("已发货", "Shipped")
-        case .paid where order.addressChanges > 0: return ("待发货（地址已修改）", "To ship, new address")
-        case .paid: return ("待发货", "To ship")
-        case .completing, .completed: return ("已完成", "Completed")
-        case .cancelling, .cancelled, .expired: return ("已取消", "Cancelled")
-        case .reserving, .reserved, .paying, .unconfirmed: return ("待平台核实", "To be checked")
+        switch order.status {
+        case .unpaid, .processing, .checking: ("待平台核实", "To be checked")
+        case .toShip where order.addressChanges > 0: ("待发货（地址已修改）", "To ship, new address")
+        case .toShip: ("待发货", "To ship")
+        case .shipped, .delivered: ("已发货", "Shipped")
+        case .completed: ("已完成", "Completed")
+        case .requested: ("售后处理中", "Refund requested")
+        case .refunding: ("退款中", "Being refunded")
+        case .refundStuck: ("退款异常", "Refund stuck")
+        case .refunded: ("已退款", "Refunded")
+        case .partlyRefunded: ("部分退款", "Partly refunded")
+        case .cancelled, .expired: ("已取消", "Cancelled")
         }
     }
 

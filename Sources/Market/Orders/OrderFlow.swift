@@ -409,13 +409,28 @@ struct OrderFlow: Sendable {
     /// - Parameter fen: what the buyer is still owed of a rejected refund; 0 once they have it.
     func recordRejection(_ fen: Int64, of order: Order, in db: any Connection) throws {
         guard fen != order.refundRejected else { return }
-        try order.set("rejected_fen = \(fen)", in: db)
-        if fen > 0 { try notify(.refundRejected, of: order.id, fen: fen, in: db) }
+        try order.set("rejected_fen = \(fen), rejected_ms = \(fen > 0 ? nowMs : nil)", in: db)
+        guard fen > 0 else { return }
+        try notify(.refundRejected, of: order.id, fen: fen, in: db)
+        try OrderQueue.refund.announce(order, nowMs: nowMs, in: db)
+    }
+
+    /// Shows staff that no wallet can pay the order's granted refund. Its job keeps trying.
+    func recordUnfunded(_ order: Order) async throws {
+        guard order.refundUnfunded == 0 else { return }
+        try await platform.database.write { db in
+            let latest = try Order.find(order.id, locking: true, in: db)
+            guard latest.dispute?.state == .refunding, latest.refundUnfunded == 0,
+                latest.dispute?.round == order.dispute?.round
+            else { return }
+            try Dispute.update("unfunded_ms = \(nowMs)", of: order.id, in: db)
+            try OrderQueue.refund.announce(order, nowMs: nowMs, in: db)
+        }
     }
 
     func recordUnconfirmed(_ order: Order, in db: any Connection) throws {
         guard try order.move(to: .unconfirmed, nowMs: nowMs, in: db) else { return }
-        try OperatorQueue.unconfirmed.announce(order, nowMs: nowMs, in: db)
+        try OrderQueue.unconfirmed.announce(order, nowMs: nowMs, in: db)
     }
 
     /// Records that the deposit was captured, and takes the listing off sale after its last unit.

@@ -86,7 +86,12 @@ struct OrderMoney: Sendable {
         if hasEnded, details.refundableFen > order.shippingKept || hasUnits {
             details = try await flow.giveBack(order, details)
         } else if isGranting {
-            granted = try await flow.refundDispute(order)
+            do { granted = try await flow.refundDispute(order) } catch let error as DownpourError
+                where error.code == .insufficient || error.code == Deposits.frozen
+            {
+                try await flow.recordUnfunded(order)
+                throw error
+            }
             if granted == nil, try await flow.load(order.id).isDisputed { return }
             details = try await escrow.details(order)
         }
@@ -124,6 +129,9 @@ struct OrderMoney: Sendable {
             }
             try flow.recordRejection(rejectedFen, of: latest, in: db)
             if isGranting, latest.dispute?.state == .refunding {
+                if latest.refundUnfunded > 0 {
+                    try Dispute.update("unfunded_ms = NULL", of: order.id, in: db)
+                }
                 try Refunds.recover(for: latest, fromReserve: granted?.payer != nil, in: db)
             }
             // A dispute's part of the discount is recovered above, perhaps by another run.

@@ -67,7 +67,7 @@ struct Orders: Sendable {
         Shipping(platform: platform).register(in: &registry)
         try OrderExport(platform).register(in: &registry)
         TrackingImport(platform: platform).register(in: &registry)
-        OperatorQueue.register(in: &registry)
+        OrderQueue.register(in: &registry)
         Tally(platform: platform).register(in: &registry)
         let checkouts = Checkouts(platform: platform, rules: rules)
         checkouts.register(in: &registry)

@@ -77,7 +77,7 @@ struct RefundRequests: Sendable {
         try Dispute.update(
             """
             dispute_state = 'refunding', refund = \(fen), closed_by = \(decider),
-              earlier_fen = \(order.refunded + order.refunding)
+              earlier_fen = \(order.refunded + order.refunding), unfunded_ms = NULL
             """, of: order.id, in: db)
         guard order.state == .paid else {
             return try Refunds.start(for: Order.find(order.id, in: db), in: db)

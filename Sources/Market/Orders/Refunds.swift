@@ -1,3 +1,5 @@
+import DownpourClient
+
 /// The transfers around a refund after an order's completion.
 ///
 /// The edge refunds an order itself, from the seller and the commission. If they cannot pay, the
@@ -131,47 +133,43 @@ struct Refunds: Sendable {
     /// The earnings that a seller cannot withdraw: refunds that are owed or may be granted, and
     /// orders that a case of the cashier holds.
     static func withheld(from seller: Int64, in db: any Connection) throws -> Int64 {
-        let disputed = try db.integer(
+        let doubted = try shares(
             """
-            SELECT SUM(deposit + discount) FROM \(disputes(in: db))
-            WHERE dispute_state = 'open' AND seller_id = \(seller) AND state = 'completed'
-            """)
-        let doubted = try db.rows(
-            """
-            SELECT deposit - refunded_fen - refunding_fen AS fen, commission
-            FROM market_orders \(db.using("market_orders_case"))
+            SELECT \(refundable) FROM market_orders \(db.using("market_orders_case"))
             LEFT JOIN market_disputes ON dispute_order = id
             WHERE seller_id = \(seller) AND state = 'completed' AND has_case = 1
               AND COALESCE(dispute_state, '') <> 'open'
-            """
-        )
-        .reduce(Int64(0)) { $0 + Commission($1).sellerShare(of: $1.integer("fen")) }
-        return try disputed + doubted + owed(by: seller, in: db)
+            """, in: db)
+        return try disputedShares(of: seller, in: db) + doubted + owed(by: seller, in: db)
     }
 
-    /// What a seller has received for completed orders whose disputes are open.
+    /// What a seller still has of completed orders whose disputes are open. An operator can grant all
+    /// of that, whatever the buyer has asked for.
     static func disputedShares(of seller: Int64, in db: any Connection) throws -> Int64 {
-        try db.rows(
+        try shares(
             """
-            SELECT deposit - refunded_fen - refunding_fen AS fen, commission
-            FROM \(disputes(in: db))
+            SELECT \(refundable) FROM \(disputes(in: db))
             WHERE dispute_state = 'open' AND seller_id = \(seller) AND state = 'completed'
-            """
-        )
-        .reduce(0) { $0 + Commission($1).sellerShare(of: $1.integer("fen")) }
+            """, in: db)
+    }
+
+    private static let refundable: SQL =
+        "deposit - refunded_fen - refunding_fen AS fen, deposit, discount, commission"
+
+    /// The seller's shares in the column `fen` of a query of orders.
+    private static func shares(_ query: SQL, in db: any Connection) throws -> Int64 {
+        try db.rows(query).reduce(0) { $0 + share(of: $1.integer("fen"), in: $1) }
     }
 
     /// What a seller still has to return for refunds that were granted.
     static func owed(by seller: Int64, in db: any Connection) throws -> Int64 {
         // The edge has not taken these from the seller yet.
-        let granted = try db.rows(
+        let granted = try shares(
             """
-            SELECT refund, commission FROM \(disputes(in: db))
+            SELECT refund AS fen, deposit, discount, commission FROM \(disputes(in: db))
             WHERE dispute_state = 'refunding' AND seller_id = \(seller) AND state = 'completed'
               AND paid_by IS NOT NULL AND refunded_fen + refunding_fen < earlier_fen + refund
-            """
-        )
-        .reduce(Int64(0)) { $0 + Commission($1).sellerShare(of: $1.integer("refund")) }
+            """, in: db)
         return try granted
             + db.integer(
                 """
@@ -186,10 +184,21 @@ struct Refunds: Sendable {
             try $0.row("SELECT * FROM market_refund_transfers WHERE \(pending)")
         }
         guard let row = found else { return }
-        try await Deposits(platform: platform).transfer(
-            row.integer("fen"), from: row.text("payer"), to: row.text("payee"),
-            request: row.text("request"), hold: row.optionalText("hold_id")
-        ) { "UPDATE market_refund_transfers SET hold_id = \($0) WHERE id = \(id)" }
+        do {
+            try await Deposits(platform: platform).transfer(
+                row.integer("fen"), from: row.text("payer"), to: row.text("payee"),
+                request: row.text("request"), hold: row.optionalText("hold_id")
+            ) { "UPDATE market_refund_transfers SET hold_id = \($0) WHERE id = \(id)" }
+        } catch {
+            let isFrozen = (error as? DownpourError)?.code == Deposits.frozen
+            if row.text("payer") == Self.wallet,
+                isFrozen || (error as? Unavailable)?.part == Self.wallet
+            {
+                let flow = OrderFlow(platform: platform)
+                try await flow.recordUnfunded(flow.load(row.integer("order_id")))
+            }
+            throw error
+        }
         try await platform.database.write { db in
             guard
                 try db.execute("UPDATE market_refund_transfers SET is_done = 1 WHERE \(pending)")
