@@ -3,16 +3,9 @@
 import { get, getFile, hasRole, me, post, put, remove, withQuery } from "./api.js";
 import { orAskApproval } from "./approvals.js";
 import { action, confirmedAction, explain, facts, fen, field, h, moneyField, panel, redraw, t, time, toast, yuan } from "./dom.js";
+import { requestText } from "./order-status.js";
 import { postOnce } from "./top-up.js";
 
-export const DISPUTES = {
-  open: t("Refund requested", "售后处理中"), refunding: t("Being refunded", "退款中"), refunded: t("Refunded", "已退款"),
-  rejected: t("Rejected", "已驳回"), withdrawn: t("Withdrawn", "已撤销"),
-};
-const STAGES = {
-  seller: t("Waiting for the seller", "等待卖家处理"), return: t("Waiting for the buyer's parcel", "等待买家寄回"),
-  receipt: t("Waiting for the seller's receipt", "等待卖家收货"), operator: t("Waiting for an operator", "等待平台处理"),
-};
 const MAX_PHOTO_BYTES = 10 << 20;
 const RETURN_ADDRESS = "market.returnAddress";
 
@@ -31,8 +24,6 @@ export const sharedFeeText = (order) => (order.payTogether && order.shipping > 0
     `若同一包裹的其他商品不退，其中的运费（最多 ${yuan(order.shipping)}）不予退还。`) : "");
 export const left = (order) => order.deposit - order.refunded - order.refunding - order.refundRejected;
 export const isDisputed = (order) => order.dispute?.state === "open";
-export const REJECTED = t("Refund failed; staff will return it", "退款未成功，平台处理中");
-export const stageText = ({ dispute, refundRejected }) => (refundRejected > 0 ? REJECTED : STAGES[dispute.waitingFor] ?? DISPUTES[dispute.state]);
 
 const isShipped = (order) => order.shipment.state !== "preparing";
 const asked = (order) => Math.min(order.dispute.amount ?? order.deposit, left(order));
@@ -158,7 +149,7 @@ async function evidence(order, signal) {
 export async function disputePanel(order, signal) {
   const { dispute } = order;
   return panel(t("Refund", "退款与售后"), facts([
-    [t("State", "进度"), dispute.state === "withdrawn" && dispute.closedBy === "clock" ? t("Closed: not sent back in time", "未按时寄回，已关闭") : stageText(order)],
+    [t("State", "进度"), requestText(order)],
     [t("Kind", "售后类型"), dispute.return ? t("Return and refund", "退货退款") : t("Refund only", "仅退款")],
     [t("Requested", "申请时间"), time(dispute.openedAt)],
     dispute.reason && [t("Reason", "申请原因"), dispute.reason],

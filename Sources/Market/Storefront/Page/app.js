@@ -4,7 +4,7 @@ import { get, hasRole, isBanned, me, nameOf, setAccount, signInLink } from "./ap
 import { empty, explain, fill, h, icon, redraw, t, toast } from "./dom.js";
 import * as inbox from "./inbox.js";
 import { changePlace, forgetPlaces, place, restorePlace } from "./place.js";
-import { findRoute, menuLinks } from "./routes.js";
+import { findRoute, groupLinks, isGroup, menuLinks } from "./routes.js";
 import { resumePayment } from "./top-up.js";
 import { finishAuthorization, isBackFromWeChat } from "./wechat.js";
 
@@ -33,8 +33,11 @@ function drawNavigation() {
       ]
       : [link(signInLink(), "user", t("Sign in", "登录")), link("#/register", "gift", t("Register", "注册"))],
   ).ariaLabel = t("Main", "主导航");
-  const menuName = route?.menuName === "manage" ? "manage" : "sections";
-  Object.assign(fill(document.getElementById("sections"), menuLinks(menuName)), { className: menuName, ariaLabel: t("Sections", "频道") });
+  const group = hasRole("operator") && isGroup(route?.menuName) ? route.menuName : undefined;
+  Object.assign(fill(document.getElementById("sections"), group ? groupLinks(group) : menuLinks("sections")),
+    { className: group ? "manage" : "sections", ariaLabel: t("Sections", "频道") });
+  fill(document.getElementById("pages"), group && menuLinks(group)).ariaLabel = t("Pages of this section", "二级菜单");
+  document.querySelector("header").classList.toggle("manage", Boolean(group));
 }
 
 const failure = (heading, text, ...more) =>

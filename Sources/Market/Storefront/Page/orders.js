@@ -1,10 +1,11 @@
 // The list of a user's orders, and the page of one.
 
 import { addressText } from "./addresses.js";
-import { DISPUTES, REJECTED, disputePanel, isDisputed, stageText } from "./after-sale.js";
+import { disputePanel, isDisputed, roleIn } from "./after-sale.js";
 import { get, hasRole, me, nameOf, put, withQuery } from "./api.js";
 import { inspection, specification } from "./car.js";
-import { badge, empty, explain, facts, h, pagedList, panel, t, time, yuan } from "./dom.js";
+import { empty, explain, facts, h, pagedList, panel, t, time, yuan } from "./dom.js";
+import { statusBadge, statusText, stuckNote } from "./order-status.js";
 import { paymentPanel, steps } from "./order-steps.js";
 import { gallery, photo } from "./photos.js";
 import { providerName } from "./top-up.js";
@@ -33,16 +34,7 @@ const shipmentText = ({ shipment: { state, carrier }, dispute }) =>
 const deadlineFact = ({ deadline }) => deadline && [DEADLINES[deadline.outcome], time(deadline.at)];
 const heldNote = ({ held }) => held && h("p.note.held", HELD[held]);
 
-// Links that set one parameter of the page's query.
-export const tabs = (page, query, name, choices) => h("nav.chips", choices.map(([value, label]) =>
-  h("a", { href: withQuery(page, { ...query, [name]: value }), "aria-current": (query[name] ?? "") === value && "true" }, label)));
-
-export function orderBadge(order) {
-  if (order.held === "payment") return badge("pending", STATES.unconfirmed);
-  if (order.refundRejected > 0) return badge("pending", REJECTED);
-  if (isDisputed(order) || order.dispute?.refund) return badge(order.dispute.state === "refunded" ? "completed" : "pending", stageText(order));
-  return badge(order.state, order.state === "paid" ? SHIPMENTS[order.shipment.state] : STATES[order.state] ?? t("In progress", "处理中"));
-}
+export const orderBadge = statusBadge;
 
 const heading = (order) => [
   h("div.spread", h("small", t(`Order ${order.id}`, `订单 ${order.id}`), ` · ${time(order.createdAt)}`), orderBadge(order)),
@@ -67,10 +59,14 @@ const FILTERS = [
   [{ shipment: "preparing" }, SHIPMENTS.preparing], [{ dispute: "open" }, t("Refunds", "售后")], [{ state: "completed" }, STATES.completed],
 ];
 
-export async function orders(_, query) {
-  const all = ["", t("All", "全部")];
+export async function orders(_, asked) {
+  if (asked.role === "seller") {
+    location.replace(withQuery("#/sold", { room: asked.room }));
+    return [];
+  }
+  const query = { ...asked, role: "buyer" };
   return [h("h1", t("Orders", "我的订单")), h("div.column",
-    hasRole("seller") && tabs("#/orders", query, "role", [all, ["buyer", t("Bought", "我买到的")], ["seller", t("Sold", "我卖出的")]]),
+    hasRole("seller") && h("nav.chips", h("a", { href: "#/orders", "aria-current": "true" }, t("Bought", "我买到的")), h("a", { href: "#/sold" }, t("Sold", "我卖出的"))),
     h("nav.chips", FILTERS.map(([filter, label]) => h("a", {
       href: withQuery("#/orders", { role: query.role, room: query.room, ...filter }),
       "aria-current": ["state", "shipment", "dispute"].every((name) => query[name] === filter[name]) && "true",
@@ -97,16 +93,16 @@ export async function order(id, _, signal) {
       listing && [t("Deposit", "定金"), h("strong", yuan(one.deposit))],
       listing && [t("Balance, due on delivery", "尾款（交车时付）"), yuan(one.balance)],
       one.paidBy && [t("Paid with", "付款方式"), one.paidBy === "wallet" ? t("Wallet", "钱包余额") : providerName(one.paidBy)],
-      one.refunding > 0 && [DISPUTES.refunding, yuan(one.refunding)],
+      one.refunding > 0 && [statusText("refunding"), yuan(one.refunding)],
       one.refundRejected > 0 && [t("Still owed to the buyer", "待退还"), yuan(one.refundRejected)],
       one.shippingKept > 0 && [t("Kept for the rest of the parcel", "同包裹商品运费（未退）"), yuan(one.shippingKept)],
-      one.refunded > 0 && [DISPUTES.refunded, yuan(one.refunded)],
+      one.refunded > 0 && [statusText("refunded"), yuan(one.refunded)],
       isUnpaid && one.expiresAt && [t("Reserved until", "付款截止"), time(one.expiresAt)],
       shipment && one.address && [t("Send to", "收货地址"), addressText(one.address)],
       shipment && [t("Shipment", "物流状态"), shipmentText(one)],
       shipment?.tracking && [t("Tracking number", "运单号"), `${shipment.carrier} ${shipment.tracking}`],
       deadlineFact(one),
-    ]), heldNote(one)),
+    ]), heldNote(one), stuckNote(one, roleIn(one))),
     isUnpaid && one.buyer === me()?.id && (await paymentPanel(one)),
     one.dispute && (await disputePanel(one, signal)), one.item && copyPanel(one), h("div.buttons.end.action-bar", steps(one)))];
 }

@@ -1,11 +1,11 @@
 // Every page of the shop, and the menus that lead to them.
 
 import { hasCars, hasRole } from "./api.js";
-import { h, t } from "./dom.js";
+import { h, panel, t } from "./dom.js";
 
 // [path, "module.export", audience, menu, label]. A page is `async (id, query, signal) => nodes`,
 // where `id` is the path's group and `signal` is aborted when the page is left or drawn again.
-// The audience is "all", "guest", "user" or "operator"; the menu "sections", "account" or "manage".
+// The audience is "all", "guest", "user" or "operator"; the menu "sections", "account" or one of GROUPS.
 const ROUTES = [
   ["/?", hasCars ? "browse.home" : "home.home", "all"],
   ["/orders", "orders.orders", "user", "account", t("My orders", "我的订单")],
@@ -19,9 +19,9 @@ const ROUTES = [
   ["/messages(?:/([^/]+))?", "messages.messages", "user"],
   ["/support", "support.support", "user", "account", t("Customer service", "联系客服")],
   ["/manage", "routes.manage", "operator", "account", t("Operations", "运营后台")],
-  ["/manage/hosts", "manage-shows.hosts", "operator", "manage", t("Hosts and shows", "主播与直播")],
-  ["/manage/gifts", "manage-gifts.manageGifts", "operator", "manage", t("Gifts", "礼物管理")],
-  ["/manage/support", "support.queue", "operator", "manage", t("Customer service", "客服工作台")],
+  ["/manage/hosts", "manage-shows.hosts", "operator", "shows", t("Hosts and shows", "主播与直播")],
+  ["/manage/gifts", "manage-gifts.manageGifts", "operator", "shows", t("Gifts", "礼物管理")],
+  ["/manage/support", "support.queue", "operator", "users", t("Customer service", "客服工作台")],
   ["/manage/support/(\\d+)", "support.support", "operator"],
 
   // Goods and orders
@@ -37,11 +37,11 @@ const ROUTES = [
   ["/wallet", "wallet.wallet", "user", "account", t("Wallet", "我的钱包")],
   ["/addresses", "addresses.addresses", "user", "account", t("Addresses", "收货地址")],
   ["/my-products", "my-products.myProducts", "user", "account", t("My products", "商品管理")],
-  ["/manage/products", "product-review.manageProducts", "operator", "manage", t("Goods and reports", "商品审核")],
-  ["/manage/orders", "manage-orders.allOrders", "operator", "manage", t("All orders", "订单管理")],
-  ["/manage/disputes", "manage-orders.disputes", "operator", "manage", t("Disputes", "纠纷处理")],
-  ["/manage/approvals", "approvals.approvals", "operator", "manage", t("Approvals", "审批与记录")],
-  ["/manage/offers", "manage-orders.manageOffers", "operator", "manage", t("Weekly offers", "特价管理")],
+  ["/sold", "order-desk.sold", "user", "account", t("Sold orders", "卖出的订单")],
+  ["/manage/products", "product-review.manageProducts", "operator", "goods", t("Goods and reports", "商品审核")],
+  ["/manage/orders", "order-desk.allOrders", "operator", "trade", t("All orders", "订单管理")],
+  ["/manage/disputes", "order-desk.disputes", "operator", "trade"],
+  ["/manage/approvals", "approvals.approvals", "operator", "trade", t("Approvals", "审批与记录")],
 
   // Cars
   ["/search", "find.search", "all", "sections", hasCars ? t("Cars", "二手车") : t("Search", "搜索")],
@@ -50,10 +50,11 @@ const ROUTES = [
   ["/sell", "sell.myListings", "user", "sections", t("Sell", "卖车")],
   ["/sell/(new|\\d+)", "sell.sell", "user"],
   ["/test-drives", "test-drives.testDrives", "user", "account", t("Test drives", "我的试驾")],
-  ["/review", "review.review", "operator", "manage", t("Review", "车源审核")],
-  ["/manage/take-downs", "catalog-admin.takeDownsPage", "operator", "manage", t("Take-downs", "下架管理")],
-  ["/manage/lists", "catalog-admin.listsPage", "operator", "manage", t("Lists", "基础数据")],
-  ["/manage/prices", "catalog-admin.pricesPage", "operator", "manage", t("Prices", "新车价格")],
+  ["/review", "review.review", "operator", "cars", t("Review", "车源审核")],
+  ["/manage/take-downs", "catalog-admin.takeDownsPage", "operator", "cars", t("Take-downs", "下架管理")],
+  ["/manage/offers", "manage-offers.manageOffers", "operator", "cars", t("Weekly offers", "特价管理")],
+  ["/manage/lists", "catalog-admin.listsPage", "operator", "cars", t("Lists", "基础数据")],
+  ["/manage/prices", "catalog-admin.pricesPage", "operator", "cars", t("Prices", "新车价格")],
 
   // Accounts
   ["/sign-in", "account.signIn", "guest"],
@@ -62,9 +63,14 @@ const ROUTES = [
   ["/demo-wechat", "demo-wechat.demoWeChat", "all"],
   ["/verify", "credentials.verify", "all"],
   ["/reset", "credentials.reset", "all"],
-  ["/manage/accounts", "manage-accounts.manageAccounts", "operator", "manage", t("Users and bans", "用户与封禁")],
-  ["/manage/ads", "manage-ads.manageAds", "operator", "manage", t("Ads", "广告管理")],
+  ["/manage/accounts", "manage-accounts.manageAccounts", "operator", "users", t("Users and bans", "用户与封禁")],
+  ["/manage/ads", "manage-ads.manageAds", "operator", "goods", t("Ads", "广告管理")],
 ];
+
+// The groups of the back office's menu.
+const GROUPS = {
+  trade: t("Trade", "交易"), goods: t("Goods", "商品"), shows: t("Shows", "直播间"), users: t("Users", "用户"), cars: t("Cars", "车源"),
+};
 
 // A shop without cars does not have these pages. Weekly offers are for cars only.
 const CAR_PATHS = /^\/(cars|valuation|sell|test-drives|review|offers|manage\/(offers|take-downs|lists|prices))(\/|$)/;
@@ -80,10 +86,20 @@ export function findRoute(path) {
   return undefined;
 }
 
-export const menuLinks = (name) => routes
-  .filter(([, , audience, menuName]) => menuName === name && (audience !== "operator" || hasRole("operator")))
+const entries = (name) => routes
+  .filter(([, , audience, menuName, label]) => label && menuName === name && (audience !== "operator" || hasRole("operator")));
+
+export const menuLinks = (name) => entries(name)
   .map(([path, , , , label]) => h("a", { href: `#${path}`, "aria-current": new RegExp(`^#${path}([/?]|$)`).test(location.hash) && "page" }, label));
 
 export const menu = (name) => h("nav.panel.menu", { "aria-label": t("Menu", "常用功能") }, menuLinks(name));
 
-export const manage = () => [h("h1", t("Operations", "运营后台")), menu("manage")];
+export const isGroup = (name) => name in GROUPS;
+const groups = () => Object.entries(GROUPS).filter(([name]) => entries(name).length > 0);
+
+// Each leads to its group's first page.
+export const groupLinks = (current) =>
+  groups().map(([name, label]) => h("a", { href: `#${entries(name)[0][0]}`, "aria-current": name === current && "true" }, label));
+
+export const manage = () => [h("h1", t("Operations", "运营后台")),
+  h("div.menu-groups", groups().map(([name, label]) => panel(label, h("nav.menu", { "aria-label": label }, menuLinks(name)))))];
