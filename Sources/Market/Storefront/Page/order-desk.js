@@ -2,10 +2,11 @@
 
 import { addressText } from "./addresses.js";
 import { get, withQuery } from "./api.js";
-import { empty, form, go, h, number, t, time, when, yuan } from "./dom.js";
+import { empty, form, go, h, number, t, when, yuan } from "./dom.js";
 import { statusBadge, statusText } from "./order-status.js";
 import { steps } from "./order-steps.js";
 import { photo } from "./photos.js";
+import { forgetInput } from "./place.js";
 
 const PAGE_SIZE = 20;
 // A search reads a part of the orders with each request.
@@ -66,6 +67,8 @@ async function load(parameters, cursor) {
   return found;
 }
 
+// Sweden writes 2027-01-09 20:15, which is short and reads the same in both languages.
+const stamp = (ms) => new Date(ms).toLocaleString("sv").slice(0, 16);
 // A line that is cut to its column, and has the whole text as its tooltip.
 const line = (selector, text) => text && h(`${selector}.line`, { title: text }, text);
 // Others may look at the screen. The order's page and the dialog for shipping have the whole number.
@@ -92,8 +95,14 @@ function particulars({ dispute, shipment, address, addressChanges, deposit, refu
     h("span.line", addressChanges > 0 && h("b.warning", t("New: ", "已改址 ")), address.region), h("small.line", address.street));
 }
 
-// The order's page has all of its steps.
-const mainSteps = (order) => [steps(order)].flat(Infinity).filter((step) => step && step.querySelector(".primary"));
+const ANSWERED_BY = { seller: "seller", receipt: "seller", return: "buyer", operator: "operator" };
+
+// The step that the order expects of this role. The order's page has the others too.
+function mainSteps(order, role) {
+  const stage = order.dispute?.waitingFor;
+  if (stage && ANSWERED_BY[stage] !== role && order.shipment?.state !== "preparing") return [];
+  return [steps(order)].flat(Infinity).filter((step) => step && step.querySelector(".primary"));
+}
 
 function row(order, names, role) {
   const href = `#/orders/${order.id}`;
@@ -101,7 +110,7 @@ function row(order, names, role) {
   const isPaid = order.shipment || refunded + refunding > 0;
   const amount = (name, label, ...content) => h(`td.amount-${name}`, { "data-label": label }, content);
   return h("tr",
-    h("td.number", h("a", { href }, order.id), h("small.line", { title: time(order.createdAt) }, when(order.createdAt, Date.now()))),
+    h("td.number", h("a", { href }, order.id), line("small", stamp(order.createdAt))),
     h("td.item", h("div", photo(order.item?.photos?.[0], ""), h("div", h("a.line", { href, title: order.title }, order.title),
       line("small", [`${order.variant ?? ""} × ${order.quantity}`.trim(), role === "operator" && names[order.seller]].filter(Boolean).join(" · "))))),
     h("td.buyer", line("span", names[order.buyer]), address && line("small", `${address.name} ${masked(address.phone)}`)),
@@ -111,7 +120,7 @@ function row(order, names, role) {
     amount("refunded", t("Refunded", "已退款"), refunded + refunding > 0 && [h("span.warning", yuan(refunded)),
       refunding > 0 && h("small.line", t(`${yuan(refunding)} to come`, `${yuan(refunding)} 退款中`))]),
     h("td.status", statusBadge(order), remark(order)),
-    h("td.steps", h("div", mainSteps(order), h("a", { href }, t("Details", "详情")))));
+    h("td.steps", h("div", mainSteps(order, role), h("a", { href }, t("Details", "详情")))));
 }
 
 const COLUMNS = [
@@ -123,7 +132,25 @@ const COLUMNS = [
 const table = (rows) => h("table.orders",
   h("thead", h("tr", COLUMNS.map(([name, label]) => h(`th.${name}`, { scope: "col" }, label)))), h("tbody", rows));
 
-// `queue` names the tab, and `after` has the cursors of the pages up to this one.
+// `search` gets the text, the day, and one of the states in `more` or "".
+function searchForm({ queue, q, day }, more, search) {
+  const submit = (values) => search(values.q.trim(), values.day, values.state);
+  const onchange = ({ target }) => {
+    forgetInput(target.form);
+    submit(Object.fromEntries(new FormData(target.form)));
+  };
+  return form("form.desk-search", submit,
+    h("input", {
+      type: "search", name: "q", value: q, maxlength: 120, autocomplete: "off", "aria-label": t("Search orders", "搜索订单"),
+      placeholder: t("Order, buyer, phone, product or parcel", "订单号、买家、手机号、商品或运单号"),
+    }),
+    h("label", h("small", t("Day", "下单日期")), h("input", { type: "date", name: "day", value: day, min: "2000-01-01", max: "9999-12-31" })),
+    h("select", { name: "state", "aria-label": t("State", "订单状态"), onchange },
+      [["", t("State", "订单状态")], ...more].map(([name, label]) => h("option", { value: name, selected: name === queue }, label))),
+    h("button.primary", t("Search", "搜索")));
+}
+
+// `queue` names the tab or the state, and `after` has the cursors of the pages up to this one.
 async function desk(role, { queue: chosen = "", q, day, room, after }) {
   const { page, title, tabs, more } = DESKS[role];
   const [queue, , filter = { queue }] = [...tabs, ...more].find(([name]) => name === chosen) ?? ALL;
@@ -133,22 +160,14 @@ async function desk(role, { queue: chosen = "", q, day, room, after }) {
     get("/v1/order-queues", { role }), load({ role, ...filter, room, q, ...dayRange(day) }, cursors.at(-1))]);
   const waiting = (name) => queues.items.find((one) => one.queue === name);
   const isSearch = Boolean(q || day || room);
-
-  const search = form("form.desk-search", (values) => go(link({ q: values.q.trim(), day: values.day })),
-    h("input", {
-      type: "search", name: "q", value: q, maxlength: 120, autocomplete: "off", "aria-label": t("Search orders", "搜索订单"),
-      placeholder: t("Order, buyer, phone, product or tracking number", "订单号、买家、手机号、商品或运单号"),
-    }),
-    h("input", { type: "date", name: "day", value: day, min: "2000-01-01", max: "9999-12-31", "aria-label": t("Day of the order", "下单日期") }),
-    h("button.primary", t("Search", "搜索")));
+  const tabName = tabs.some(([name]) => name === queue) ? queue : "";
+  const search = searchForm({ queue, q, day }, more, (q, day, state) => go(link({ q, day, queue: state || tabName })));
   // A count is of the whole queue, so its tab ends a search.
   const tab = ([name, label]) => {
     const count = waiting(name)?.count;
     return h("a", { href: withQuery(page, { queue: name }), "aria-current": name === queue && "true" }, label,
       count > 0 && [" ", h("span.count", count > MAX_COUNT ? `${MAX_COUNT}+` : count)]);
   };
-  const others = h("select", { "aria-label": t("Other states", "其他状态"), onchange: ({ target }) => go(link({ queue: target.value })) },
-    [["", t("Other states", "其他状态")], ...more].map(([name, label]) => h("option", { value: name, selected: name === queue }, label)));
   const { since } = waiting(queue) ?? {};
   const summary = isSearch
     ? [room && t("Only this show's orders. ", "仅显示本场直播的订单 "), h("a", { href: withQuery(page, { queue }) }, t("Clear the search", "清除搜索"))]
@@ -162,7 +181,7 @@ async function desk(role, { queue: chosen = "", q, day, room, after }) {
   return h("div.desk",
     h("div.desk-head", h("h1", title), search, role === "seller" && h("a.button", { href: "#/order-sheets" }, t("Ship in bulk", "批量发货"))),
     h("div.desk-body",
-      h("div.desk-tabs", h("nav", { "aria-label": t("Orders that wait", "待办") }, tabs.map(tab)), others, h("small", summary)),
+      h("div.desk-tabs", h("nav", { "aria-label": t("Orders that wait", "待办") }, tabs.map(tab)), h("small", summary)),
       items.length ? table(items.map((order) => row(order, names, role))) : empty(nothing)),
     (next || after) && h("div.paging", after && turn(t("Previous", "上一页"), cursors.slice(0, -1)),
       h("small", t(`Page ${number(cursors.length + 1)}`, `第 ${number(cursors.length + 1)} 页`)),

@@ -20,8 +20,8 @@ const STATUSES = {
   "checking": ["pending", t("To be checked", "待平台核实")],
 };
 const STAGES = {
-  seller: t("Waiting for the seller", "等待卖家处理"), return: t("Waiting for the buyer's parcel", "等待买家寄回"),
-  receipt: t("Waiting for the seller's receipt", "等待卖家收货"), operator: t("Waiting for an operator", "等待平台处理"),
+  seller: t("Awaits the seller", "等待卖家处理"), return: t("Awaits the return", "等待买家寄回"),
+  receipt: t("Being returned", "等待卖家收货"), operator: t("Awaits an operator", "等待平台处理"),
 };
 
 export const statusText = (status) => STATUSES[status][1];
