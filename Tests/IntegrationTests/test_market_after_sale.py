@@ -134,7 +134,7 @@ def test_from_a_new_address_to_an_operators_decision_in_the_browser(market, tmp_
         expect(shop.get_by_role("dialog")).to_contain_text("订单已有变动", timeout=30_000)
         see(shop, "收货地址", "文二路2号")
 
-        sheets = phone(seller, "orders")
+        sheets = phone(seller, "sold")
         sheets.get_by_role("link", name="批量发货").click()
         with sheets.expect_download() as download:
             sheets.get_by_role("button", name="导出待发货订单").click()
@@ -159,7 +159,7 @@ def test_from_a_new_address_to_an_operators_decision_in_the_browser(market, tmp_
 
         operator = market.operator
         operator.session["account"] = operator.get("/v1/me")
-        desk = phone(operator, "manage/disputes")
+        desk = phone(operator, "manage/orders?queue=dispute")
         expect(desk.get_by_role("link", name="待裁决 1")).to_be_visible(timeout=30_000)
         desk.screenshot(path=tmp_path / "queue.png", full_page=True)
         desk.get_by_role("link", name="详情").click()

@@ -139,14 +139,14 @@ class Shop:
         ids = (f"(SELECT {first} + a.i * 50 + b.i AS n FROM ({digits}) a, ({digits}) b "
                f"WHERE a.i * 50 + b.i < {count}) ids")
         kept = ("checkout_id, seller_id, listing_id, title, quantity, price, deposit, commission, "
-                "state, nonce, paid_by, is_shipped, wake_ms, created_ms, changed_ms")
+                "state, nonce, paid_by, is_shipped, wake_ms, changed_ms")
         copies = [
             f"INSERT INTO market_{table} ({name}, {columns}) SELECT n, {values or columns} "
             f"FROM {ids}, market_{table} WHERE {name} = {order['id']}"
             for table, name, columns, values in [
                 ("order_details", "detail_order", "sale_id, product_id", None),
                 ("shipments", "order_id", "shipment_state, shipment_ms", None),
-                ("orders", "id", f"buyer_id, {kept}", f"{buyer}, {kept}")]]
+                ("orders", "id", f"buyer_id, created_ms, {kept}", f"{buyer}, n, {kept}")]]
         self.sql(";".join([
             *copies,
             "INSERT INTO market_follows (account_id, host_id) "
@@ -212,11 +212,17 @@ def test_no_page_reads_more_rows_at_ten_times_the_orders(shop):
     shop.sql("UPDATE market_sales SET room = 'hall'")
     tea = f"/v1/products/{shop.tea['id']}"
     filters = ["", "state=reserved", "state=completed", "shipment=preparing", "dispute=open",
-               "room=hall", "room=empty"]
+               "room=hall", "room=empty", "queue=ship", "queue=request", "queue=refund"]
+    placed = waiting.order["createdAt"]
+    searches = [f"q={text}" for text in (waiting.order["id"], ADDRESS["phone"], "SF1380042900002",
+                                         completed.id, "Ann", "tea", "nothing")]
+    filters += [*searches, f"since={placed}&until={placed + 1}"]
     pages = [
         *((seller, f"/v1/orders?role=seller&{query}") for query in filters),
         *((staff, f"/v1/orders?role=operator&{query}")
-          for query in ["", "state=expired", "queue=dispute", "queue=held", "queue=unconfirmed"]),
+          for query in ["", "state=expired", "queue=dispute", "queue=held", "queue=unconfirmed",
+                        "queue=refund", *searches]),
+        (seller, "/v1/order-queues?role=seller"),
         *((waiting, route) for route in [
             "/v1/orders", "/v1/orders?role=buyer&state=paid", "/v1/me/notices",
             f"/v1/sellers/{seller.id}", tea]),

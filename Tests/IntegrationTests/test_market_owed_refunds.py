@@ -1,6 +1,7 @@
 """Cases of completed orders, and rejected refunds."""
 
 import time
+from functools import partial
 
 import pytest
 
@@ -36,9 +37,13 @@ def test_a_rejected_refund_is_owed_until_it_is_paid_or_waived(market, fen, is_pa
         return now["refundRejected"], now["refunded"], now["dispute"]["state"]
 
     eventually(lambda: amounts() == (fen, 0, "refunding"), 30)
+    stuck = partial(seller.get, "/v1/orders", role="seller", queue="refund")
+    assert [(one["id"], one["status"]) for one in stuck()["items"]] == [
+        (order["id"], "refund-stuck")]
     words = ["book", "why", "WALLET", f"user:{buyer.id}"] if is_paid else ["dismiss", "why"]
     edge(market, "PAYMENT.DECIDE", info(market, "ORDER.DETAILS", order["id"])["case"], *words)
     eventually(lambda: amounts() == ((0, fen, "refunded") if is_paid else (0, 0, "rejected")), 30)
+    assert stuck()["items"] == []
     eventually(lambda: money(market, f"user:{buyer.id}") == (fen * is_paid, 0))
     eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == (10_000 - fen) * 9 // 10)
     assert money(market, f"escrow:order={market.tables.edge_order(order)}") == (0, 0)

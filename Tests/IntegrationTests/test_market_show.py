@@ -289,7 +289,7 @@ def ask_customer_service(bob, desk):
     fill(bob, {"消息内容": "没抢到，还会补货吗？"})
     press(bob, "发送")
     expect(bob.get_by_role("log")).to_contain_text("还会补货吗")
-    follow(desk, "客服工作台")
+    follow(desk.locator("#sections"), "用户")
     follow(desk, "回复")
     fill(desk, {"消息内容": "下周五还有一场。"})
     press(desk, "发送")
