@@ -86,6 +86,9 @@ def history(api, send):
     api.listed("getUsersIdClaims", "claims", id=7)
     api.listed("getUsersIdOrders", "orders", id="bob")
     api.listed("getStockIdOrders", "orders", id="s", count=2)
+    send("STOCK.CREATE", sku="noted", units=1, price=100)
+    send("STOCK.RESERVE", sku="noted", user="eve", qty=1, request="a", note="A-1")
+    api.listed("getSearchOrders", "orders", note="A-1")
     api.listed("getRainsIdAmounts", "counts", id="r")
     api("getRainsIdAmounts", id="later")
     for family, pool in ("Rains", "later"), ("Stock", "s"):

@@ -141,6 +141,7 @@ const PROBLEMS = {
   "not-live": "直播还没开始或已经结束",
   "round-not-open": "本轮还没开始、已暂停或已经截止",
   "already-live": "你还有一场直播没有结束",
+  "ended": "这场红包雨已经结束，请重新发起",
 };
 
 // Messages of the API start in lower case, and give amounts in fen.
