@@ -26,7 +26,10 @@ import Testing
 
     @Test(
         "only many callers at once make a loop busy",
-        arguments: [(1, 500, false), (100, 10_000, false), (2, 5_000, false), (2, 1_000, true)])
+        arguments: [
+            (1, 500, false), (100, 40_000, false), (2, 5_000, false), (2, 1_000, true),
+            (11, 12_000, true),
+        ])
     func verdict(requests: Int, everyUs: Int, isBusy: Bool) {
         var load = LoopLoad()
         #expect(run(&load, requests: requests, everyUs: everyUs) == isBusy)

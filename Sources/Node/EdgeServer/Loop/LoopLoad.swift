@@ -6,7 +6,8 @@ import EdgeTypes
 struct LoopLoad {
     /// Each request adds this much to a backlog, which drains as time passes.
     private static let requestNs: UInt64 = 2_000_000
-    private static let mostRequestsPerStep = 4
+    /// A loaded loop on a slow disk makes only some dozens of steps a second.
+    private static let mostRequestsPerStep = 16
     private static let busyNs: UInt64 = 500_000_000
     /// So the loop is calm again 100 ms after the load has ended.
     private static let mostNs: UInt64 = 600_000_000
