@@ -53,10 +53,13 @@ struct OrderEventsOracle {
         }.filter { !isLostPurchase($0) }.compactMap { problem(of: $0.order.text) }.first
     }
 
-    /// A loss may have taken a purchase's postings from its buyer's shard. `WalletOracle` judges those.
+    /// A loss may have taken a purchase's postings from its buyer's shard. Staff then get a case.
     private func isLostPurchase(_ order: EdgeLedger.OrderRecord) -> Bool {
         store.fold.name(order.pool).hasPrefix(WalletWorkload.skuPrefix)
             && WalletSubject.order(order.order.text).isDamaged(by: lost)
+            && store.trades.contains {
+                $0.text("kind") == "case" && $0.text("order_id") == order.order.text
+            }
     }
 
     private func problem(of order: String) -> String? {
