@@ -33,8 +33,6 @@ public struct RequestBatch: ~Copyable {
     public var laneEnd: UInt64 = 0
     /// How much of the lane is on the disk before this step.
     public var laneSynced: UInt64 = 0
-    /// Where the last sync that was asked for ends. It is running if that is after `laneSynced`.
-    public var laneWanted: UInt64 = 0
     /// Whether the journal has no room for new grants (pays, expiries and transfers still fit).
     public var storageIsFull = false
     /// True if `storageIsFull` is set because of the node's memory, while the disk has room.
@@ -210,12 +208,6 @@ public struct EffectBuffer: ~Copyable {
     /// Shards without other members wait for the disk: the shell syncs, and tells how far it came
     /// (`ReplicaInput.durable`).
     public var wantsDisk = false
-    /// The streams whose partners have yet to be sent some entries, as bits by their number. What waits
-    /// on them cannot leave before that, so its sync is put off until then.
-    public var gathering: UInt64 = 0
-    /// True if some of those entries wait for the running sync. The shell reports its end with
-    /// `ReplicaInput.durable`.
-    public var awaitsSync = false
     private let passing = PassedByAddress()
 
     public init(capacity: Int = 1_024) {
@@ -252,7 +244,6 @@ public struct EffectBuffer: ~Copyable {
         asksForDurability = false
         awaitsFrames = false
         wantsDisk = false
-        awaitsSync = false
         if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }
         if !signals.isEmpty { signals.removeAll(keepingCapacity: true) }
         while let body = bodies.popLast() {

@@ -16,8 +16,6 @@ public struct CommitGate: Sendable {
     public private(set) var watched: UInt64 = 0
     /// By `CommitStream`: the position up to which the replicas hold everything.
     private var released = InlineArray<64, UInt64>(repeating: .max)
-    /// A sync is due once one of these streams no longer gathers: bits by their number.
-    private var deferred: UInt64 = 0
     /// The number of streams in use.
     private var streams = 1
     /// True if replies also wait for replicas.
@@ -28,31 +26,11 @@ public struct CommitGate: Sendable {
 
     /// True if something that the step produced waits for the disk. Otherwise its entries are left to
     /// the journal's periodic flush: a `replicated` pool's reply needs only the replicas' memory.
-    ///
-    /// - Parameter ignored: the streams that do not count, as bits by their number.
-    public static func needsSync(_ effects: borrowing EffectBuffer, except ignored: UInt64 = 0)
-        -> Bool
-    {
-        func counts(_ stream: UInt8) -> Bool {
-            CommitStream.isAll(stream) || ignored & (1 << UInt64(CommitStream.number(stream))) == 0
-        }
-        func isDue(_ stream: UInt8) -> Bool { CommitStream.needsDisk(stream) && counts(stream) }
-        return effects.asksForDurability || effects.wantsDisk
-            || effects.signals.contains { $0.state == .pending && counts($0.stream) }
-            || effects.frames.contains { isDue($0.stream) }
-            || effects.replies.contains { $0.waitsForJournal && isDue($0.stream) }
-    }
-
-    /// True if the lane is to be synced after this step. What waits for a partner's next group has
-    /// its sync when that group leaves, so that one sync serves the whole group.
-    public mutating func decideSync(_ effects: borrowing EffectBuffer) -> Bool {
-        let gathering = effects.gathering
-        if deferred & ~gathering != 0 || Self.needsSync(effects, except: gathering) {
-            deferred = 0
-            return true
-        }
-        if gathering != 0, Self.needsSync(effects) { deferred |= gathering }
-        return false
+    public static func needsSync(_ effects: borrowing EffectBuffer) -> Bool {
+        effects.asksForDurability || effects.wantsDisk
+            || effects.signals.contains { $0.state == .pending }
+            || effects.frames.contains { CommitStream.needsDisk($0.stream) }
+            || effects.replies.contains { $0.waitsForJournal && CommitStream.needsDisk($0.stream) }
     }
 
     /// True if some entries are neither on the disk nor part of a sync that was asked for.
@@ -81,7 +59,7 @@ public struct CommitGate: Sendable {
     }
 
     /// Notes that the journal was asked to sync all that it has.
-    public mutating func didDemandSync() { (wanted, deferred) = (submitted, 0) }
+    public mutating func didDemandSync() { wanted = submitted }
 
     /// Takes from a step how far the replicas have come.
     ///

@@ -184,8 +184,6 @@ extension EdgeNode {
         let shard = log.shards[local].id
         switch effect {
         case .send(let message, let to):
-            // A position is about the other's entries, and may overtake this node's own.
-            if case .position = message {} else { sendGroup(to: to, into: &effects) }
             if case .begin = message { unfollow(local, to) }
             effects.replicas.append(.send(shard, message, to: to))
         case .stream(let to, let after):
@@ -194,7 +192,6 @@ extension EdgeNode {
             replicas?.tails.append((to, local, after))
         case .copy(let to):
             guard follows(local, to, now: now, into: &effects) else { return }
-            sendGroup(to: to, into: &effects)
             effects.replicas.append(
                 .copy(
                     shard, epoch: log.shards[local].epoch, last: log.shards[local].sequence,
@@ -458,7 +455,7 @@ extension EdgeNode {
     ) {
         let position = batch.laneEnd + UInt64(effects.journal.count)
         sendTails(now: now, into: &effects)
-        sendGroups(batch, into: &effects)
+        if effects.journal.count > 0 { sendLive(into: &effects) }
         guard var known = replicas.take() else { return }
         known.recent.append(effects.journal.bytes)
         var dirty: [Int] = []
@@ -475,7 +472,6 @@ extension EdgeNode {
         if log.touched.isEmpty { swap(&dirty, &log.touched) }
         flush(position, into: &effects)
         release(into: &effects)
-        reportGroups(into: &effects)
     }
 
     /// Answers that have read what a shard holds now wait for it.
@@ -543,5 +539,29 @@ extension EdgeNode {
                 }
             }
         }
+    }
+
+    private mutating func sendLive(into effects: inout EffectBuffer) {
+        guard var known = replicas.take() else { return }
+        let bytes = effects.journal.bytes
+        var offset = 0
+        while offset < bytes.count {
+            let length = Int(bytes.loadUnaligned(fromByteOffset: offset + 4, as: UInt32.self))
+            let shard = bytes.loadUnaligned(fromByteOffset: offset + 10, as: ShardID.self)
+            var followers = log.shards[placement.localIndex(of: shard)].followers
+            while followers != 0 {
+                let partner = followers.trailingZeroBitCount
+                known.partners[partner].bytes.append(
+                    contentsOf: UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + length]))
+                followers &= followers - 1
+            }
+            offset += length
+        }
+        for partner in known.partners.indices where !known.partners[partner].bytes.isEmpty {
+            effects.replicas.append(
+                .live(known.partners[partner].bytes, to: known.partners[partner].id))
+            known.partners[partner].bytes.removeAll(keepingCapacity: true)
+        }
+        replicas = consume known
     }
 }

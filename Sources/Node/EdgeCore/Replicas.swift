@@ -21,8 +21,6 @@ struct Replicas: Sendable {
     var leases: [Lease] = []
     var streams = CommitStreams()
     var recent: RecentEntries
-    /// The lane's position that the latest call on the disk waits for.
-    var lastCallEnd: UInt64 = 0
     /// Entries of shards without other replicas that are not on disk yet, oldest first.
     var unflushed: [Unflushed] = []
     /// Shards that must wait for the disk to hold their entries up to the end of this step.
@@ -52,7 +50,7 @@ struct Replicas: Sendable {
 
     struct Partner: Sendable {
         var id: ReplicaID
-        var groups = EntryGroups()
+        var bytes: [UInt8] = []
     }
 
     struct Lease: Sendable {

@@ -48,6 +48,4 @@ public enum ClusterDefect: Sendable, CaseIterable {
     case oldOffersTrusted
     /// A node that can still use its server does not vote with those that have renounced it.
     case ballotIgnored
-    /// The acknowledgement of a group also counts for the entries that have gathered behind it.
-    case gatheredEntriesAcknowledged
 }

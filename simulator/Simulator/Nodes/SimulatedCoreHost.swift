@@ -1,7 +1,6 @@
 import EdgeCore
 import EdgeJournal
 import EdgeMachine
-import EdgeMemory
 import EdgeReplica
 import EdgeTypes
 
@@ -39,17 +38,7 @@ final class SimulatedCoreHost: CoreHost {
     func tell(_ input: ReplicaInput, core: Int) {
         if case .secured = input { world.probe(.securedAlone) }
         if case .copy = input { world.probe(.shardCopied) }
-        owner.tell(withGatheredEntries(input, core: owner.cores[core]), core: core)
-    }
-
-    /// Plays `ClusterDefect.gatheredEntriesAcknowledged`.
-    private func withGatheredEntries(_ input: ReplicaInput, core: SimulatedCore) -> ReplicaInput {
-        guard world.clusterDefect == .gatheredEntriesAcknowledged, core.effects.gathering != 0,
-            case .message(let shard, .position(let epoch, _, let greeting), let sender) = input
-        else { return input }
-        let last = core.node.sequence(of: shard)
-        return .message(
-            shard, .position(epoch: epoch, last: last, greeting: greeting), from: sender)
+        owner.tell(input, core: core)
     }
 
     func report(_ report: CoreReport) { node.node.receive(report) }

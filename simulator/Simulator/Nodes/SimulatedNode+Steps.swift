@@ -141,7 +141,6 @@ extension SimulatedNode {
         shell.batch.isCaughtUp = shell.gate.isCaughtUp
         (shell.batch.laneEnd, shell.batch.laneSynced) = (shell.submitted, shell.gate.committed)
         shell.batch.isBusy = isBusy(core)
-        shell.batch.laneWanted = shell.gate.wanted
         prepareTime(shell)
         shell.access?.denyBanned(in: &shell.batch, nowMs: now.wallMs)
         if let access = shell.access { shell.node.setBans(access) }
@@ -212,11 +211,9 @@ extension SimulatedNode {
     /// Does what a step left to do, in the server's order.
     func execute(_ core: Int) {
         let shell = cores[core]
-        let syncs = shell.gate.decideSync(shell.effects)
-        if shell.effects.gathering != 0 { world.probe(.entriesGathered) }
         shell.gate.didSubmit(
             upTo: shell.submitted + UInt64(shell.effects.journal.count),
-            syncs: syncs, isWatched: shell.effects.asksForDurability)
+            syncs: CommitGate.needsSync(shell.effects), isWatched: shell.effects.asksForDurability)
         world.submitted(self, core, shell.effects.journal.bytes)
         events?.tapStep(core)
         shell.pending.append(shell.effects.journal.bytes)

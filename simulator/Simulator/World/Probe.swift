@@ -113,7 +113,6 @@ public enum Probe: String, Sendable, CaseIterable {
     case settled
     case archivedOrderSettled
     case sliceReopened
-    case entriesGathered
 
     private static let ofCorrections: [Probe] = [
         .withdrawnInSteps, .withdrawalFellShort, .extended, .extendedTooOften,
@@ -131,7 +130,6 @@ public enum Probe: String, Sendable, CaseIterable {
 
     private static let ofReplicas: [Probe] = [
         .shardCopied, .shardStopped, .tookOver, .securedAlone, .reopened, .arbiterAnswerLost,
-        .entriesGathered,
     ]
 
     private static let ofArchive: [Probe] = [

@@ -172,11 +172,6 @@ public struct ShardReplica: Sendable {
         followers.filter { $0.position != nil }.map(\.id)
     }
 
-    /// The last entry that a member is known to hold; nil if it is none, or a handshake is open.
-    public func position(ofMember member: ReplicaID) -> UInt64? {
-        followers.first { $0.id == member && $0.isMember }?.position
-    }
-
     /// Members and learners of this primary.
     public var following: [ReplicaID] { followers.map(\.id) }
 

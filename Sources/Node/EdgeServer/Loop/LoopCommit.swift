@@ -30,13 +30,12 @@ struct LoopCommit {
         batch.storageIsFull = isDiskFull || isMemoryFull
         batch.isCaughtUp = disk.journal == nil || gate.isCaughtUp
         (batch.laneEnd, batch.laneSynced) = (gate.submitted, gate.committed)
-        batch.laneWanted = gate.wanted
     }
 
     /// Gives a step's entries to the journal.
     mutating func submit(_ effects: inout EffectBuffer, nowNs: UInt64) {
         guard let journal = disk.journal else { return effects.journal.removeAll() }
-        let syncs = gate.decideSync(effects)
+        let syncs = CommitGate.needsSync(effects)
         var position = gate.submitted
         // A reply may have read entries that were left to the periodic flush.
         if effects.journal.count > 0 || (syncs && gate.hasLazyEntries) {
@@ -45,7 +44,6 @@ struct LoopCommit {
         }
         gate.didSubmit(upTo: position, syncs: syncs, isWatched: effects.asksForDurability)
         if syncs { watchDisk(nowNs: nowNs) }
-        if effects.awaitsSync { awaited = max(awaited ?? 0, gate.wanted) }
     }
 
     mutating func demandSync(_ entries: inout ByteSink, nowNs: UInt64) {
