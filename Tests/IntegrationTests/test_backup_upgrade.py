@@ -92,7 +92,8 @@ def test_each_release_reads_the_others_backup_around_a_rollback(directory, make_
         node.binary = binary
         command(node.start(), "RAIN.GRAB", "rain", user)
         wait_for_lag([node])
-        assert versions(node, directory / f"new-{user}") == NEWEST
+        # The store keeps the previous number until the upgrade is finished.
+        assert versions(node, directory / f"new-{user}") == (2, 21)
         run_previous("backup", "verify", directory / f"new-{user}")
         run_previous("backup", directory / f"old-{user}", "--admin", admin_url(node))
         succeeds("backup", "verify", directory / f"old-{user}")
