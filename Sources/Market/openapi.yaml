@@ -3204,6 +3204,18 @@ components:
               opensAt: {type: integer}
               shipping: {type: integer}
               freeShippingFrom: {type: integer}
+              change: {type: string, enum: [withdrawn, repriced], description: "Of the product, if the sale has ended."}
+              successor:
+                type: object
+                description: The terms of an open sale of the same goods, if this one has ended.
+                required: [sale, price, limit, available, shipping]
+                properties:
+                  sale: {type: integer}
+                  price: {type: integer}
+                  limit: {type: integer}
+                  available: {type: integer}
+                  shipping: {type: integer}
+                  freeShippingFrom: {type: integer}
         items:
           type: array
           items:
@@ -3413,12 +3425,16 @@ components:
       type: object
       required: [kind, amount, at]
       properties:
-        kind: {type: string, description: "The kind of the edge's posting, such as order_release or payout."}
+        kind: {type: string, description: "The kind of the edge's posting, such as order_release or payout. A gift is one line of the kind gift."}
         amount: {type: integer, description: Negative if the wallet paid.}
         at: {type: integer}
         order: {type: integer}
         title: {type: string}
         commission: {type: integer, description: "What the platform kept of this sale, beside the amount."}
+        gift:
+          type: object
+          required: [id, count]
+          properties: {id: {type: string}, name: {type: string}, count: {type: integer}}
     Providers:
       type: object
       required: [items]
@@ -3456,6 +3472,8 @@ components:
         parameters: {type: string, description: "JSON for the provider's SDK."}
         reason: {type: string}
         refunded: {type: integer}
+        unapplied: {type: boolean, description: "Not in a list. True if it has failed although the payer has paid, because the money bought nothing."}
+        returned: {type: integer, description: "Only in a list. What has gone back to the payer, because it bought no order."}
     Payments:
       type: object
       required: [items]

@@ -124,6 +124,35 @@ def test_a_refund_by_staff_takes_its_part_of_the_discount_from_the_seller(market
         eventually(lambda left=left: money(market, wallet) == (left, 0))
 
 
+def pay_twice(market, count):
+    """A buyer starts one payment for some orders, pays the first from the wallet, and pays on."""
+    buyer = shopper(market, *(market.publish() for _ in range(count)), fen=DEPOSIT)
+    orders = check_out(buyer)
+    payment = start_paying(market, buyer, *orders)
+    buyer.post(path(orders[0], "payment"))
+    # The buyer is quicker than the cashier, which closes the payment within seconds.
+    market.wechat.trades[payment].state = "done"
+    pay(market, payment)
+    return buyer, orders
+
+
+@pytest.mark.parametrize("count", [1, 2])
+def test_a_buyer_who_pays_twice_is_told_of_the_return(market, count):
+    buyer, orders = pay_twice(market, count)
+
+    def told():
+        notices = buyer.get("/v1/me/notices")["items"]
+        return [one["text"] for one in notices if one["type"] == "payment.returned"]
+
+    (text,) = eventually(told, 30, "the notice")
+    assert "¥10000 " in text and f" {orders[0]['id']}" in text
+    back, payment = buyer.get("/v1/me/payments")["items"]
+    assert (back["kind"], back["amount"], back["state"]) == ("refund", DEPOSIT, "succeeded")
+    assert (payment["amount"], payment["returned"]) == (count * DEPOSIT, DEPOSIT)
+    assert buyer.get(f"/v1/me/payments/{payment['id']}").get("unapplied", False) == (count == 1)
+    assert buyer.get(path(orders[0]))["refunded"] == 0
+
+
 def test_a_cancelled_order_closes_its_payment(market):
     buyer = shopper(market, market.publish())
     (order,) = check_out(buyer)
@@ -257,6 +286,8 @@ def test_one_payment_pays_a_cart_of_goods_and_each_order_is_refunded_alone(marke
     seller.put(path(medium, "shipment"), PARCEL)
     buyer.post(path(medium, "completion"))
     eventually(lambda: seller.get("/v1/me/wallet")["earnings"] == 9_720)
+    # The refunded money had bought its order.
+    assert ["returned" in one for one in buyer.get("/v1/me/payments")["items"]] == [False]
 
 
 def pay_cart(market):

@@ -20,6 +20,18 @@ struct GoodsCart: Sendable {
         let opensAt: Int64?
         let shipping: Int64
         let freeShippingFrom: Int64?
+        /// Set if the sale has ended, and its product has changed since.
+        var change: Change?
+        /// Set if the sale has ended, and another sells the same goods now.
+        var successor: Successor?
+
+        init(_ sale: Sale, quantity: Int64, available: Int64) {
+            (self.sale, variant, variantName) = (sale.lead, sale.variant, sale.variantName)
+            (product, seller, title, photo) = (sale.product, sale.seller, sale.title, sale.photo)
+            (price, limit, state, opensAt) = (sale.price, sale.limit, sale.state, sale.opensAt)
+            (shipping, freeShippingFrom) = (sale.shipping, sale.freeShippingFrom)
+            (self.quantity, self.available) = (quantity, available)
+        }
     }
 
     let platform: Platform
@@ -50,17 +62,18 @@ struct GoodsCart: Sendable {
                 WHERE buyer_id = \(buyer) ORDER BY added_ms, id
                 """)
         }
+        // No sale is offered twice in one cart.
+        var offered = Set(rows.map { $0.integer("id") })
         var lines: [Line] = []
         for row in rows {
             let sale = Sale(row)
-            lines.append(
-                Line(
-                    sale: sale.lead, variant: sale.variant, variantName: sale.variantName,
-                    product: sale.product, seller: sale.seller, title: sale.title,
-                    photo: sale.photo, price: sale.price, quantity: row.integer("quantity"),
-                    limit: sale.limit, available: try await Stock.available(in: sale, platform),
-                    state: sale.state, opensAt: sale.opensAt, shipping: sale.shipping,
-                    freeShippingFrom: sale.freeShippingFrom))
+            var line = Line(
+                sale, quantity: row.integer("quantity"),
+                available: try await Stock.available(in: sale, platform))
+            if sale.state == .ended {
+                try await explainEnd(of: sale, in: &line, offered: &offered)
+            }
+            lines.append(line)
         }
         return lines
     }

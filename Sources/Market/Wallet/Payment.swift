@@ -2,7 +2,7 @@
 struct Payment: Encodable, Sendable {
     enum Kind: String, Encodable, SQLValueConvertible {
         case topUp = "top-up"
-        /// Unspent money of a top-up goes back to where it came from.
+        /// Unspent money of a top-up, or money that bought no order, goes back to where it came from.
         case refund
         case withdrawal
         /// It pays one or several orders directly.
@@ -37,10 +37,14 @@ struct Payment: Encodable, Sendable {
     var parameters: String?
     var reason: String?
     var refunded: Int64?
+    /// True if it has failed although the payer has paid, because the money bought nothing.
+    var unapplied: Bool?
+    /// In a list: the part of an order's payment that bought nothing, and has gone back.
+    var returned: Int64?
 
     let account: Int64
     let wallet: String
-    /// A withdrawal's account at the provider, the cashier's id of a refund's top-up, or a digest
+    /// A withdrawal's account at the provider, the cashier's id of a refund's payment, or a digest
     /// of the orders that it pays.
     let target: String
     let holder: String?
@@ -50,7 +54,7 @@ struct Payment: Encodable, Sendable {
 
     private enum CodingKeys: CodingKey {
         case id, kind, provider, amount, state, createdAt, qr, qrRows, url, parameters, reason,
-            refunded
+            refunded, unapplied, returned
     }
 
     init(_ row: Row) {
@@ -90,6 +94,17 @@ struct Payment: Encodable, Sendable {
             """)
         try Jobs.add("payment", key: String(id), dueMs: dueMs, in: db)
         return Payment(draft, id: id, user: user, request: request, nowMs: nowMs)
+    }
+
+    /// Writes a refund of this payment that the cashier has made by itself, unless it is known.
+    func addReturn(_ refund: String, fen: Int64, nowMs: Int64, in db: any Connection) throws {
+        try db.insertIfNew(
+            """
+            INSERT INTO market_payments (account_id, key_digest, kind, provider, wallet, fen, target,
+              request, edge_id, state, created_ms)
+            VALUES (\(account), \(Crypto.digest(refund)), 'refund', \(provider), \(wallet), \(fen),
+              \(edgeID), \(request), \(refund), 'succeeded', \(nowMs))
+            """)
     }
 
     static func find(where condition: SQL, in db: any Connection) throws -> Payment? {

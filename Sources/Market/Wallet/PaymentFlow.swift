@@ -158,6 +158,7 @@ struct PaymentFlow: Sendable {
         (latest.qr, latest.url, latest.parameters) = (trade.qr, trade.url, trade.parameters)
         latest.qrRows = trade.qr.flatMap(QRCode.rows)
         (latest.reason, latest.refunded) = (trade.reason, trade.refundedFen)
+        if trade.state == .unapplied { latest.unapplied = true }
         return latest
     }
 

@@ -70,6 +70,7 @@ struct Payments: Sendable {
         gifts.register(in: &registry)
         Statements(platform: platform).register(in: &registry)
         ProviderRefunds(platform: platform).register(in: &registry)
+        ReturnedPayments(platform: platform).register(in: &registry)
         registry.onAccount(.deleted) { id, db in
             if let open = try Payment.find(
                 where: "account_id = \(id) AND state = 'pending'", in: db)
@@ -256,12 +257,15 @@ struct Payments: Sendable {
         let paging = try Paging(call)
         let state = try call.query("state").optional?.choice(Payment.State.self)
         let filter: SQL = state.map { "AND state = \($0)" } ?? ""
-        let rows = try await platform.database.readLatest {
-            try $0.rows(
+        let page = try await platform.database.readLatest { db in
+            let rows = try db.rows(
                 "SELECT * FROM market_payments WHERE account_id = \(user) \(filter) AND \(paging.newestFirst)"
             )
+            let page = paging.page(of: rows, Payment.init)
+            return Paging.Page(
+                items: try ReturnedPayments.marking(page.items, in: db), next: page.next)
         }
-        return try .json(paging.page(of: rows, Payment.init))
+        return try .json(page)
     }
 
     private func ownPayment(_ call: Call) async throws -> Payment {

@@ -5,6 +5,13 @@ import Hummingbird
 struct Statements: Sendable {
     private enum Wallet: String, CaseIterable { case own, sales }
 
+    private struct Gift: Encodable {
+        let id: String
+        /// Nil if the catalogue no longer has it.
+        let name: String?
+        let count: Int64
+    }
+
     private struct Line: Encodable {
         let kind: String
         /// Negative if the wallet paid.
@@ -14,11 +21,13 @@ struct Statements: Sendable {
         let title: String?
         /// What the platform kept of a sale, beside `amount`.
         let commission: Int64?
+        let gift: Gift?
 
-        init(_ posting: Posting, _ sold: Order?) {
-            (kind, amount, at) = (posting.kind, posting.fen, posting.timeMs)
+        init(_ entry: StatementEntry, _ sold: Order?, giftNames: [String: String]) {
+            (kind, amount, at) = (entry.kind, entry.fen, entry.timeMs)
             (order, title) = (sold?.id, sold?.title)
-            commission = kind == "order_release" ? sold?.commissionFen(beside: posting.fen) : nil
+            commission = kind == "order_release" ? sold?.commissionFen(beside: entry.fen) : nil
+            gift = entry.gift.map { Gift(id: $0.id, name: giftNames[$0.id], count: $0.count) }
         }
     }
 
@@ -37,6 +46,23 @@ struct Statements: Sendable {
         let cursor = try call.query("cursor").optional?.text(1...128)
         let count = Int(try call.query("limit").optional?.integer(1...100) ?? 20)
         let wallet = isSales ? Deposits.wallet(ofSeller: user.id) : user.wallet
+        let (entries, next) = try await entries(of: wallet, cursor: cursor, count: count)
+        let memos = entries.compactMap(\.memo)
+        // A transfer's memo is any text, so it could name another user's order.
+        let orders = try await platform.database.readLatest {
+            memos.isEmpty ? [:] : try Order.all(edgeOrders: memos, in: $0)
+        }.filter { $0.value.buyer == user.id || $0.value.seller == user.id }
+        let gifts =
+            entries.contains { $0.gift != nil } ? try await platform.edge.call(.giftList()) : []
+        let names = Dictionary(gifts.map { ($0.id, $0.name) }) { $1 }
+        let lines = entries.map { Line($0, $0.memo.flatMap { orders[$0] }, giftNames: names) }
+        return try .json(Lines(items: lines, next: next))
+    }
+
+    /// Reads `count` postings, and one more if the page would otherwise end inside an entry.
+    private func entries(of wallet: String, cursor: String?, count: Int) async throws
+        -> ([StatementEntry], next: String?)
+    {
         let page: Page<Posting>
         do {
             page = try await platform.edge.call(
@@ -47,13 +73,14 @@ struct Statements: Sendable {
             }
             throw Problem.invalid("cursor", "must be the `next` of an earlier page")
         }
-        let memos = page.items.compactMap(\.memo)
-        // A transfer's memo is any text, so it could name another user's order.
-        let orders = try await platform.database.readLatest {
-            memos.isEmpty ? [:] : try Order.all(edgeOrders: memos, in: $0)
-        }.filter { $0.value.buyer == user.id || $0.value.seller == user.id }
-        let lines = page.items.map { Line($0, $0.memo.flatMap { orders[$0] }) }
-        return try .json(Lines(items: lines, next: page.next))
+        if let last = page.items.last, let next = page.next, StatementEntry.mayContinue(after: last)
+        {
+            let rest = try await platform.edge.call(.walletHistory(wallet, cursor: next, count: 1))
+            if let older = rest.items.first, StatementEntry.areOneGift(last, older) {
+                return (StatementEntry.entries(of: page.items + [older]), rest.next)
+            }
+        }
+        return (StatementEntry.entries(of: page.items), page.next)
     }
 }
 
