@@ -28,7 +28,7 @@ const maxQuantity = (sale, choice) => (sale.draw ? 1 : Math.min(sale.limit, choi
 export const hasChoices = (sale) => Boolean(sale.variants) || maxQuantity(sale, sale) > 1;
 
 // One sheet is open at a time. `show(title, …)` replaces its content.
-function openSheet() {
+export function openSheet() {
   document.querySelector("dialog.sheet")?.close();
   const openedAt = Date.now();
   // The second tap of a double tap lands on the sheet or its backdrop.

@@ -2,7 +2,7 @@
 
 import { addressPicker, chosenAddress } from "./addresses.js";
 import { get, nameOf, post, put, remove, withQuery } from "./api.js";
-import { action, badge, confirmedAction, facts, field, fill, form, go, h, panel, redraw, t, time, yuan } from "./dom.js";
+import { action, badge, confirmedAction, explain, facts, field, fill, form, go, h, panel, redraw, t, time, toast, yuan } from "./dom.js";
 import { orderBadge } from "./orders.js";
 import { photo } from "./photos.js";
 import { shippingFee, shippingNote, shippingPromise } from "./sale-terms.js";
@@ -11,27 +11,59 @@ import { pay, postOnce, providerName, providers } from "./top-up.js";
 // The lines that the buyer has left out of the next checkout.
 const unticked = new Set();
 
+const STALE = ["changed", "not-on-sale", "sold-out"];
+
 const keyOf = ({ sale, variant }) => `${sale} ${variant}`;
 const sum = (items, amount) => items.reduce((total, item) => total + amount(item), 0);
 const goodsFen = (lines) => sum(lines, (line) => line.price * line.quantity);
 const bySeller = (lines) => [...new Set(lines.map(({ seller }) => seller))].map((id) => lines.filter(({ seller }) => seller === id));
 // As the market charges it: the highest fee that the whole parcel's goods do not waive.
 const parcelFee = (lines) => Math.max(0, ...lines.map((line) => shippingFee(line, goodsFen(lines))));
-const setQuantity = ({ sale, variant }, quantity) => put(`/v1/cart/goods/${sale}`, { variant, quantity });
+const removeLine = ({ sale, variant }) => remove(withQuery(`/v1/cart/goods/${sale}`, { variant }));
+
+// If a line's sale has ended and another has the goods, the page shows that one's terms. The cart
+// keeps the line that was `replaced` until the buyer acts on the new one.
+const current = ({ successor, ...line }) => (successor ? {
+  ...line, state: "started", change: undefined, opensAt: undefined, freeShippingFrom: undefined, ...successor,
+  quantity: Math.min(line.quantity, successor.limit), replaced: line,
+} : line);
+
+async function setQuantity({ sale, variant, replaced }, quantity) {
+  await put(`/v1/cart/goods/${sale}`, { variant, quantity });
+  if (replaced) await removeLine(replaced);
+}
 
 // Adds to what the cart has of this choice already.
 export async function addToCart(sale, choice, quantity) {
   const line = { sale: sale.id, variant: sale.variants && choice.id };
-  const known = (await get("/v1/cart")).goods.find((one) => keyOf(one) === keyOf(line));
+  const known = (await get("/v1/cart")).goods.map(current).find((one) => keyOf(one) === keyOf(line));
   unticked.delete(keyOf(line));
-  return setQuantity(line, quantity + (known?.quantity ?? 0));
+  return setQuantity(known ?? line, quantity + (known?.quantity ?? 0));
 }
 
-function obstacle({ state, available, quantity }) {
+function obstacle({ state, change, available, quantity }) {
+  if (change === "withdrawn") return t("Withdrawn", "已下架");
+  if (change === "repriced") return t("Repriced, not on sale now", "已调价，暂未开售");
   if (state === "ended") return t("The sale has ended", "活动已结束");
   if (state === "ready") return t("Coming soon", "即将开售");
   if (!available) return t("Sold out", "已抢光");
   return available < quantity && t(`Only ${available} left`, `仅剩 ${available} 件`);
+}
+
+function changeMark({ price, replaced }) {
+  if (!replaced) return undefined;
+  const [was, by] = [yuan(replaced.price), yuan(Math.abs(price - replaced.price))];
+  if (price > replaced.price) return h("p", badge("pending", t(`Up ${by} from ${was}`, `比加入时涨 ${by}，原 ${was}`)));
+  return price < replaced.price && h("p", badge("available", t(`Down ${by} from ${was}`, `比加入时降 ${by}，原 ${was}`)));
+}
+
+// Says why the total is not what the buyer may remember.
+function changesNote(lines) {
+  const gone = lines.filter(({ state }) => state === "ended").length;
+  const repriced = lines.filter(({ price, replaced }) => replaced && replaced.price !== price).length;
+  return gone + repriced > 0 && h("div.note.cart-changes", { role: "note" },
+    gone > 0 && h("p", t(`No longer on sale, and not in the total: ${gone}.`, `${gone} 种商品已失效，未计入合计`)),
+    repriced > 0 && h("p", t(`At a new price: ${repriced}.`, `${repriced} 种商品价格有变动，已按现价计算`)));
 }
 
 const variantName = (name) => name && h("small", name);
@@ -44,18 +76,18 @@ function row(line, onTick) {
     unticked[target.checked ? "delete" : "add"](keyOf(line));
     onTick();
   };
-  return h("li.cart-line",
+  return h(line.state === "ended" ? "li.cart-line.ended" : "li.cart-line",
     h("input", {
       type: "checkbox", "aria-label": `${line.title} ${line.variantName ?? ""}`, disabled: Boolean(problem),
       checked: !problem && !unticked.has(keyOf(line)), onchange,
     }),
     h("div.media", photo(line.photo, ""), h("div",
       h("h3", h("a", { href: `#/products/${line.product}` }, line.title)), variantName(line.variantName),
-      h("p.price", h("strong", yuan(line.price)), problem && badge("rejected", problem)),
+      h("p.price", h("strong", yuan(line.price)), problem && badge("rejected", problem)), changeMark(line),
       h("small", line.opensAt > Date.now() ? t(`Opens ${time(line.opensAt)}`, `${time(line.opensAt)} 开抢`) : shippingNote(line)))),
     h("div.spread",
       h("div.stepper", step(t("Fewer", "减少"), "−", Math.min(quantity - 1, available)), h("output", quantity), step(t("More", "增加"), "+", quantity + 1)),
-      action(t("Remove", "移除"), () => remove(withQuery(`/v1/cart/goods/${line.sale}`, { variant: line.variant })).then(redraw))));
+      action(t("Remove", "移除"), () => removeLine(line.replaced ?? line).then(redraw))));
 }
 
 const totals = (goods, shipping) => facts([
@@ -64,16 +96,28 @@ const totals = (goods, shipping) => facts([
   [t("Total", "合计"), h("strong", yuan(goods + shipping))],
 ]);
 
-export async function goodsCart(lines) {
+// Takes the error of a checkout. If the page was out of date, it shows the cart as it is now.
+export function showChanges(error) {
+  if (!STALE.includes(error.kind)) throw error;
+  toast(error.kind === "sold-out" ? explain(error)
+    : t("Your cart has changed, so nothing was ordered. Check it and try again.", "购物车有变动，尚未下单，请核对后重新结算"));
+  redraw();
+}
+
+export async function goodsCart(stored) {
+  const lines = stored.map(current);
   const [summary, send] = [h("div"), postOnce("/v1/checkouts")];
   const drawSummary = () => {
     const chosen = lines.filter((line) => !obstacle(line) && !unticked.has(keyOf(line)));
     const [goods, shipping] = [goodsFen(chosen), sum(bySeller(chosen), parcelFee)];
     const submit = async () => {
-      const { orders } = await send({ goods: chosen.map(({ sale, variant, quantity }) => ({ sale, variant, quantity })), total: goods + shipping });
-      go(`#/checkouts/${orders[0].checkout}`);
+      const reply = await send({ goods: chosen.map(({ sale, variant, quantity }) => ({ sale, variant, quantity })), total: goods + shipping })
+        .catch(showChanges);
+      if (!reply) return;
+      await Promise.allSettled(chosen.filter(({ replaced }) => replaced).map(({ replaced }) => removeLine(replaced)));
+      go(`#/checkouts/${reply.orders[0].checkout}`);
     };
-    fill(summary, form("form.stack", submit, totals(goods, shipping),
+    fill(summary, form("form.stack", submit, changesNote(lines), totals(goods, shipping),
       h("button.primary", { disabled: !chosen.length }, t("Check out", "去结算")),
       h("small", t("The cart reserves nothing. Checking out does, and you pay next.", "加入购物车不保留库存，结算后为你保留，下一步付款。"))));
   };

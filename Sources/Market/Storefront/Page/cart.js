@@ -2,7 +2,7 @@
 
 import { get, hasCars, put, remove } from "./api.js";
 import { carLink, carRow, price, summary } from "./car.js";
-import { goodsCart } from "./cart-goods.js";
+import { goodsCart, showChanges } from "./cart-goods.js";
 import { action, badge, day, empty, facts, field, form, go, h, integer, numberField, panel, redraw, t, yuan } from "./dom.js";
 import { postOnce } from "./top-up.js";
 
@@ -35,8 +35,8 @@ function checkout(items, coupons) {
   });
   const send = postOnce("/v1/checkouts");
   const submit = async ({ coupon }) => {
-    const { orders } = await send({ coupon: integer(coupon), total, items: seen });
-    go(orders.length === 1 ? `#/orders/${orders[0].id}` : "#/orders");
+    const { orders } = (await send({ coupon: integer(coupon), total, items: seen }).catch(showChanges)) ?? {};
+    if (orders) go(orders.length === 1 ? `#/orders/${orders[0].id}` : "#/orders");
   };
   return form("form.stack", submit,
     facts([[t("Total before the coupon", "合计（优惠前）"), h("strong", yuan(total))]]),

@@ -7,6 +7,7 @@ import { inspection, specification } from "./car.js";
 import { badge, empty, explain, facts, h, pagedList, panel, t, time, yuan } from "./dom.js";
 import { paymentPanel, steps } from "./order-steps.js";
 import { gallery, photo } from "./photos.js";
+import { amountLine, awaitedList } from "./purchases.js";
 import { providerName } from "./top-up.js";
 
 export const STATES = {
@@ -54,7 +55,7 @@ const heading = (order) => [
 export function orderRow(order) {
   const isBuyer = order.buyer === me()?.id;
   const isDue = isBuyer && order.state === "reserved";
-  return h("li.panel.stack", heading(order),
+  return h("li.panel.stack", heading(order), amountLine(order),
     !isBuyer && order.state === "paid" && order.address && h("p.note", addressText(order.address)),
     isDisputed(order) && h("p.note.text", order.dispute.reason), heldNote(order),
     (isDisputed(order) || order.deadline?.outcome === "unshipped") && order.deadline && h("small", deadlineFact(order).join(" ")),
@@ -63,8 +64,8 @@ export function orderRow(order) {
 }
 
 const FILTERS = [
-  [{}, t("All", "全部")], [{ state: "reserved" }, STATES.reserved], [{ state: "paid" }, STATES.paid],
-  [{ shipment: "preparing" }, SHIPMENTS.preparing], [{ dispute: "open" }, t("Refunds", "售后")], [{ state: "completed" }, STATES.completed],
+  [{}, t("All", "全部")], [{ state: "reserved" }, STATES.reserved], [{ shipment: "preparing" }, SHIPMENTS.preparing],
+  [{ role: "buyer", shipment: "awaited" }, t("To receive", "待收货")], [{ dispute: "open" }, t("Refunds", "售后")], [{ state: "completed" }, STATES.completed],
 ];
 
 export async function orders(_, query) {
@@ -76,7 +77,7 @@ export async function orders(_, query) {
       "aria-current": ["state", "shipment", "dispute"].every((name) => query[name] === filter[name]) && "true",
     }, label))),
     (hasRole("seller") || query.role === "seller") && h("p.buttons.end", h("a.button", { href: "#/order-sheets" }, t("Ship in bulk", "批量发货"))),
-    await pagedList(withQuery("/v1/orders", query), orderRow, t("There are no orders here.", "暂无相关订单")))];
+    await (query.shipment === "awaited" ? awaitedList(orderRow) : pagedList(withQuery("/v1/orders", query), orderRow, t("There are no orders here.", "暂无相关订单"))))];
 }
 
 const copyPanel = ({ item, listing }) => h("details.panel", h("summary", t("As it was bought", "交易快照")), h("div.stack",

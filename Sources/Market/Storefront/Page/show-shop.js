@@ -26,6 +26,8 @@ export function showShop(stage, signIn) {
     if (reservation && id) unpaid.set(id, { order: reservation.order, expiresAt: reservation.expiresAt, isPaid: false });
     else unpaid.delete(id);
     localStorage.setItem(key, JSON.stringify([...unpaid]));
+    // The wallet may have paid it.
+    if (!reservation) stage.emit(":balance");
   };
   for (const [id, held] of unpaid) claim(held).then(({ state }) => state !== "reserved" && keeper(id)(), () => {});
 

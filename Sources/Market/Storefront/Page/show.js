@@ -11,9 +11,11 @@ import { addChat } from "./stage-chat.js";
 import { addGifts } from "./stage-gifts.js";
 import { addRains } from "./stage-rain.js";
 import { addSales } from "./stage-sales.js";
+import { showTopUp } from "./top-up-sheet.js";
 
 const CACHE_MS = 600;
 const GUEST_POLL_MS = 10_000;
+const MONEY_NOTICES = /^(top-up\.|order\.(cancelled|(seller_)?refunded))/;
 
 const signIn = () => (me() ? toast(t("This market has no live rooms.", "本站未开通直播互动")) : go(signInLink()));
 
@@ -82,6 +84,12 @@ async function addVerificationNote(stage) {
       : t("Red packets and sales are for verified accounts.", "验证账号后才能抢红包、买商品")), h("b", t("Verify", "去验证"))));
 }
 
+// The edge has no event for a balance, so the shop says when it has moved the viewer's money.
+function addWallet(stage) {
+  addGifts(stage, { topUp: () => showTopUp(() => stage.emit(":credited", 1)).catch((error) => toast(explain(error))) });
+  events.addEventListener("arrival", ({ detail }) => MONEY_NOTICES.test(detail.type) && stage.emit(":balance"), { signal: stage.signal });
+}
+
 // `read()` fetches the show again. The stage has its own styles, so it lives in a shadow root.
 export async function showStage(show, read, signal) {
   const stage = new Stage({ client: await connection(), id: show.room, user: String(me()?.id), name: me()?.name, signal });
@@ -90,7 +98,7 @@ export async function showStage(show, read, signal) {
     addRains(stage);
     addVerificationNote(stage);
     events.addEventListener("arrival", ({ detail }) => detail.win && stage.emit(":won", detail.win), { signal });
-    addGifts(stage, { topUp: () => go("#/wallet") });
+    addWallet(stage);
   } else {
     stage.composer.prepend(h("input", { id: "text", type: "button", value: t("Sign in to chat and grab", "登录后聊天、抢红包"), onclick: signIn }));
   }

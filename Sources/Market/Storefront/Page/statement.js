@@ -2,11 +2,12 @@
 
 import { get, withQuery } from "./api.js";
 import { empty, h, pagedList, panel, t, time, yuan } from "./dom.js";
+import { giftName } from "./stage-gifts.js";
 
 const KINDS = {
   order: t("Order paid", "订单付款"), order_release: t("Sale", "货款入账"), refund: t("Refund", "退款"),
   refund_share: t("Refund to a buyer", "售后退款"), top_up: t("Paid in", "充值入账"), payout: t("Paid out", "提现转出"),
-  provider_refund: t("Returned to the payer", "退回付款账户"), gift: t("Gift", "礼物"), gift_share: t("Share of gifts", "礼物分成"),
+  provider_refund: t("Returned to the payer", "退回付款账户"),
   rain_payout: t("Red packet", "抢到红包"), rain_funding: t("Red packets sent", "发红包"),
   rain_return: t("Red packets returned", "红包退回"), rain_cancelled: t("Red packets returned", "红包退回"),
   reversal: t("Correction", "冲正"), debt: t("Debt", "欠款"),
@@ -21,11 +22,20 @@ const REASONS = [
   [/OVERDUE_CLOSE|CANCELLED/, t("It was not accepted in time, or was cancelled.", "超时未确认收款，或转账已撤销")],
 ];
 
-/** @param {{kind: string, amount: number, at: number, order?: number, title?: string, commission?: number}} entry */
-function line({ kind, amount, at, order, title, commission }) {
+/** @type {(kind: string, amount: number) => string} */
+function heading(kind, amount) {
+  if (kind === "gift") return amount < 0 ? t("Gift sent", "送出礼物") : t("Gift received", "收到礼物");
+  return KINDS[kind] ?? (amount < 0 ? t("Transfer out", "转出") : t("Transfer in", "转入"));
+}
+
+/**
+ * @param {{kind: string, amount: number, at: number, order?: number, title?: string, commission?: number,
+ *   gift?: {id: string, name?: string, count: number}}} entry
+ */
+function line({ kind, amount, at, order, title, commission, gift }) {
   const gross = commission > 0 && yuan(amount + commission);
   return h("li.spread",
-    h("div", h("h3", KINDS[kind] ?? (amount < 0 ? t("Transfer out", "转出") : t("Transfer in", "转入"))),
+    h("div", h("h3", heading(kind, amount)), gift && h("p", `${giftName(gift)} × ${gift.count}`),
       order && h("p", h("a", { href: `#/orders/${order}` }, t(`Order ${order}: ${title}`, `订单 ${order}：${title}`))),
       gross && h("p.muted", t(`${gross} less a commission of ${yuan(commission)}`, `货款 ${gross}，平台佣金 ${yuan(commission)}`)),
       h("small", time(at))),

@@ -12,6 +12,7 @@ const QUIET_ZONE = 4;
 // An operator names the providers, usually with one of these beginnings.
 const NAMES = [[/^(wechat|weixin|wx)/i, t("WeChat Pay", "微信支付")], [/^(ali|zhifubao|zfb)/i, t("Alipay", "支付宝")], [/^demo$/, t("Demo payment", "模拟支付")]];
 
+export const unappliedText = t("This payment was taken but could not be used, so it will be returned to you.", "这笔款项已扣款但未能使用，将退还给你");
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 export const providerName = (name) => NAMES.find(([start]) => start.test(name))?.[1] ?? name;
 export const allProviders = async () => (await getPublic("/v1/payment-providers")).items;
@@ -86,7 +87,7 @@ async function follow(payment, orders, { start = false } = {}) {
     await Promise.race([pause(POLL_MS), new Promise((resolve) => (dialog.onclose = resolve))]);
     payment = await get(`/v1/me/payments/${payment.id}`).catch(() => payment);
   }
-  if (payment.state === "failed") toast(t("The payment was not completed.", "支付未完成"));
+  if (payment.state === "failed") toast(payment.unapplied ? unappliedText : t("The payment was not completed.", "支付未完成"));
   if (payment.state === "succeeded") await awaitOrders(orders).catch(() => {});
   sessionStorage.removeItem(PENDING);
   removeEventListener("hashchange", leave);

@@ -6,7 +6,7 @@ import {
   action, badge, confirmDialog, confirmedAction, facts, fen, field, h, moneyField, pagedList, panel, poll, redraw, t, time, toast, yuan,
 } from "./dom.js";
 import { failureNote, statementPanel } from "./statement.js";
-import { allProviders, pay, postOnce, providerField, providerName, providers } from "./top-up.js";
+import { allProviders, pay, postOnce, providerField, providerName, providers, unappliedText } from "./top-up.js";
 import { isInWeChat, requestTransfer, signInMethods } from "./wechat.js";
 
 const POLL_MS = 2000;
@@ -31,11 +31,30 @@ function sendBack(topUp, balance) {
   }, ".link");
 }
 
-const paymentRow = (balance) => async (payment) => h("li.spread",
-  h("div", h("h3", `${KINDS[payment.kind]} ${yuan(payment.amount)}`),
-    h("small", `${providerName(payment.provider)} · ${time(payment.createdAt)}`), await failureNote(payment),
-    payment.kind === "top-up" && payment.state === "succeeded" && balance > 0 && sendBack(payment, balance)),
-  badge(...STATES[payment.state]));
+// The badge and the note of a payment whose money, or a part of it, has bought nothing.
+async function surplus({ id, kind, state, amount, returned }) {
+  if (returned === amount) {
+    return [badge("completed", t("Returned", "已退回")), t("The order was already paid or closed, so this went back to you.", "订单此前已付款或已关闭，这笔款项已原路退回")];
+  }
+  if (returned) {
+    return [badge("completed", t("Partly returned", "部分退回")),
+      t(`An order was already paid or closed, so ${yuan(returned)} went back to you.`, `部分订单此前已付款或已关闭，${yuan(returned)} 已原路退回`)];
+  }
+  const shown = kind === "order" && state === "failed" && (await get(`/v1/me/payments/${id}`).catch(() => null));
+  if (!shown?.unapplied) return [];
+  return [badge("pending", shown.refunded ? t("Refund started", "已发起退款") : t("To be returned", "待退回")), unappliedText];
+}
+
+const stateBadge = ({ kind, state }) => (kind === "order" && state === "succeeded" ? badge("completed", t("Paid", "已付款")) : badge(...STATES[state]));
+
+const paymentRow = (balance) => async (payment) => {
+  const [mark = stateBadge(payment), note] = await surplus(payment);
+  return h("li.spread",
+    h("div", h("h3", `${KINDS[payment.kind]} ${yuan(payment.amount)}`),
+      h("small", `${providerName(payment.provider)} · ${time(payment.createdAt)}`), note && h("p.muted", note), await failureNote(payment),
+      payment.kind === "top-up" && payment.state === "succeeded" && balance > 0 && sendBack(payment, balance)),
+    mark);
+};
 
 // At `weChatPay`, the money goes to the linked WeChat account, whose openid no user knows.
 function withdrawalFields(sources, names, weChatPay) {

@@ -9,7 +9,7 @@ const UNKNOWN_FEN = Number.MAX_SAFE_INTEGER; // No rise of the balance ends the 
 
 // Keeps the balance in `elements`. With `hasWelcomeMoney`, a new viewer expects a credit.
 export function watchBalance(stage, elements, hasWelcomeMoney) {
-  // The tab remembers what it expects, because a top-up leaves the page.
+  // The tab remembers what it expects, because a top-up may leave the page.
   const key = `wallet ${stage.user}`;
   let { knownFen, awaitedFen = 0 } = JSON.parse(sessionStorage[key] ?? "null") ?? (hasWelcomeMoney ? { knownFen: 0, awaitedFen: 1 } : {});
   const save = () => (sessionStorage[key] = JSON.stringify({ knownFen, awaitedFen }));
@@ -60,7 +60,7 @@ export function watchBalance(stage, elements, hasWelcomeMoney) {
   stage.on("room", ({ host }) => (isHost = host ? host === stage.user : isHost));
   stage.on("gifts", () => isHost && expectCredit(UNKNOWN_FEN));
   stage.on(":credited", expectCredit);
-  stage.on(":joined", read);
+  for (const type of [":joined", ":balance"]) stage.on(type, read);
   document.addEventListener("visibilitychange", read, { signal: stage.signal });
   stage.every(CHECK_MS, readIfDue);
   return { show, read, expectCredit };
