@@ -1,4 +1,14 @@
-"""What one call costs: the servers' CPU, and the counts that explain it."""
+"""What one call costs: the servers' CPU, and the counts that explain it.
+
+    entries      Journal entries, on both copies.
+    syncs        Group commits of the journals.
+    bus writes   System calls that write to another node, from the preloaded counter.c.
+    forwards     Requests that went to another node.
+    allocations  Calls of malloc and its relatives. The counter adds a few nanoseconds to each.
+    rows         Rows that MariaDB inserted, changed or deleted, also for a peer.
+
+Metrics and statistics are read before and after the time in which CPU counts.
+"""
 
 import re
 import time

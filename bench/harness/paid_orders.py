@@ -1,4 +1,7 @@
-"""A paid order on one node and on three: whole beside stored procedures, or step by step."""
+"""A paid order on one node and on three: whole beside stored procedures, or step by step.
+
+Step by step, each includes the idle work of its own wait, so they add up to more than an order.
+"""
 
 import itertools
 import json

@@ -1,4 +1,10 @@
-"""The rows of live rooms. bench/Methods.md and bench/Scripts.md have their method."""
+"""The rows of live rooms. bench/Methods.md has their method.
+
+At 1 event a second, the CPU that a server uses between events is part of its figure. A sample ends
+before the first heartbeat at 25 seconds, so heartbeats are not. `client_busy` is the share of its
+core that the generator used; near 1, it limits the measurement. The ratio is against nchan, and
+the figures of nats-server are the peer's fields `nats_*`.
+"""
 
 import ctypes
 import time

@@ -1,4 +1,15 @@
-"""Prints a row for each feature, with both sizes side by side."""
+"""Prints a row for each feature, with both sizes side by side.
+
+    servers µs, MariaDB µs  The CPU of the nodes and the shop, and of the database, above idle.
+    statements, rows read   From MariaDB's slow log, without what idle servers send. Batches and
+                            caches make them fractions.
+    client µs               The CPU of the client's process, after a warm-up.
+    peer µs                 The CPU of Redis, which syncs each write and beside three nodes waits
+                            for one replica; or of MariaDB for one query. The peers do less.
+
+The report ends with the rows whose rows read grow by more than half, each with the statement that
+adds most. At a small size that includes lists whose first page is not full yet.
+"""
 
 from dataclasses import dataclass
 

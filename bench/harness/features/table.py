@@ -1,4 +1,28 @@
-"""Reads the tables of rows, and compares them with the declarations. Features.md has the syntax."""
+"""Reads the tables of rows, and compares them with the declarations.
+
+A line is a name and its arguments, and an indented line continues it. Each caller runs the table
+with subjects of its own, and all callers take a step together.
+
+    +STOCK.CREATE sku=s~ units=9 price=<fen>
+    STOCK.RESERVE sku=s~ user=u~ qty=1 request=a ?outcome=reserved >order
+    ORDER.PAY order=<order> payment=p~
+
+    ~                   The caller's own tag. `big`, `show` and `merchant:big` are the pools, the
+                        room and the wallet that grow.
+    <name>              A kept value, or one from the seed, such as <fen>; see lanes.py.
+    >name, >name=a.0.b  Keeps a field of the reply.
+    ?field=value        The reply must have this value; with ?field, any that is not empty. An
+                        outcome such as `repeat` or `soldout` fails unless it is expected.
+    +                   The step only prepares, and is repeated until its reply is as expected.
+    !  *                The step is sent only once; only to a cluster.
+    ws: resp: admin:    Another interface than the table's own.
+    inbox:CODE address  Takes the next code that the shop has sent there.
+    (word)              Tells two rows of one feature apart.
+    @as @password       The user or token; a sign-in.
+    @status             An expected error.
+    @body               A file, with | between lines or as hex:….
+    @json               Further fields as JSON.
+"""
 
 import shlex
 from dataclasses import dataclass, field, replace

@@ -1,4 +1,15 @@
-"""The table's lines, and the ratios between its rows."""
+"""The table's lines, and the ratios between its rows.
+
+    burst     µs a grab on all nodes, until the last reply.
+    CPU µs    The same, plus the nodes' work above idle until MariaDB has every row. Later work,
+              such as a checkpoint, counts only if it falls in a round.
+    MariaDB   The database's µs a grab above idle. `total` is its sum with `CPU µs`.
+    idle      An idle node's ms of CPU a second.
+    no idle   `CPU µs` without that work. It may be too low, since a busy node wakes less often.
+    steady    An estimate: `no idle`, scaled to the core's best speed in the run; see speed.py.
+    fwd %     Of 100 grabs, those sent to another node.
+    node      The grants of the busiest node, against an even share.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace

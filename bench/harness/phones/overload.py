@@ -1,5 +1,7 @@
 """Requests served against requests offered, from half of a server's peak to three times it."""
 
+# Only useful replies within 5 s count, and a shed request is not repeated.
+
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

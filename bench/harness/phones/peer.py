@@ -1,4 +1,7 @@
-"""The peer: nginx with Lua, which verifies each token, in front of Redis. Both share one core."""
+"""The peer: nginx with Lua, which verifies each token, in front of Redis. Both share one core.
+
+It has no revocations, metrics or store.
+"""
 
 import os
 from collections.abc import Iterator

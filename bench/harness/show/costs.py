@@ -1,4 +1,9 @@
-"""The CPU of a phone's return, on three nodes."""
+"""The CPU of a phone's return, on three nodes.
+
+A return is a TLS handshake with X25519 and ECDSA, the sign-in, 16 missed events of 800 bytes and
+the chat's history. A second row adds the list of nodes and five more reads. The nodes share one
+core with MariaDB, so this says nothing about latency.
+"""
 
 import asyncio
 import itertools

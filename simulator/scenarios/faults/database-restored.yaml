@@ -1,5 +1,6 @@
 # The cluster grows and shrinks, and its database is restored from an earlier dump. An operator accepts the arbiter,
 # and feeds the store when a node reports that it lacks entries.
+# Every node must keep its number, and the store must end complete.
 kind: faults
 name: database-restored
 nodes: 5

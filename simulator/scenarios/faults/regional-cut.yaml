@@ -1,4 +1,5 @@
 # A show whose names are all in one region must go on while the other region is cut off.
+# Every call there but a provider's callback must get a final reply within 3 s.
 kind: faults
 name: regional-cut
 nodes: 4

@@ -1,5 +1,7 @@
 # Wallets while closed rains and orders, request ids and providers' payments leave memory. Retries and
 # refunds go on coming for what only the store has.
+# One user is erased, which must wait until the money is spent, and must not make a provider's
+# retry count twice.
 kind: faults
 name: wallets-archive
 nodes: 3
