@@ -30,6 +30,8 @@ public struct PoolMachine: ~Copyable {
     package var orderSkip: ClosedRange<UInt64> = 0...0
     /// What this process has found on the shards that have skipped numbers for that reason.
     package var restoredPools: [RestoredPool] = []
+    /// True until `recover` has settled a data directory that is a copy. No pool resumes meanwhile.
+    package var isCopy = false
     let configuration: PoolSettings
 
     /// The SKU slices and orders of each local shard.

@@ -9,8 +9,9 @@ extension PoolAttachment.Command {
         if let show {
             return ShowStop.request(family, pool, for: [show], actor: actor, spoken: spoken)
         }
-        let resume = Request(
+        var resume = Request(
             ticket: .unassigned, operation: .poolResume, family: family, pool: .of(family, pool))
+        resume.isForShow = true
         return (resume, .actor(actor))
     }
 }

@@ -51,7 +51,7 @@ extension PoolMachine {
             guard !treasuries[treasury].isBranch, !treasuries[treasury].isClosed,
                 treasuries[treasury].control.terms.opensMs <= nowMs,
                 let next = try? TermsRules.change(
-                    for: request, payload, treasuries[treasury], nowMs: nowMs)
+                    for: request, payload, treasuries[treasury], isCopy: isCopy, nowMs: nowMs)
             else { continue }
             restoredPools.append(RestoredPool(definition, isAtHome: true))
             apply(next, treasury, &log, into: &effects)

@@ -13,9 +13,9 @@ extension PoolMachine {
     ) {
         do {
             if let next = try TermsRules.change(
-                for: request, payload, treasuries[treasury], nowMs: log.now.wallMs)
+                for: request, payload, treasuries[treasury], isCopy: isCopy, nowMs: log.now.wallMs)
             {
-                if request.operation == .poolResume,
+                if request.operation == .poolResume, !next.control.paused,
                     let check = ShowCheck(request, actor: next.actor, treasuries[treasury])
                 {
                     return effects.passToShell(request.ticket, check.value)

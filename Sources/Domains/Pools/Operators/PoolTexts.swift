@@ -49,6 +49,16 @@ enum PoolTexts {
             + "closed; run `downpour recover`"
     }
 
+    static func heldByCopy(_ name: Text64) -> String {
+        "pool '\(name)' stays paused, because the node's data directory is a copy; first run "
+            + "`downpour recover`"
+    }
+
+    static func heldByRestore(_ name: Text64) -> String {
+        "pool '\(name)' comes from a backup or a copy, and may have granted units since; close it, "
+            + "or resume it by itself"
+    }
+
     static func tooManyChanges(_ name: Text64) -> String {
         "pool '\(name)' has had \(Limits.operatorRequestsPerPool) changes by ALTER, RESOLVE and "
             + "the like, which is the limit; close it and create another"

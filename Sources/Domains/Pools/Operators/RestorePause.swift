@@ -1,13 +1,24 @@
+import EdgeMachine
 public import EdgeTypes
+import EdgeWire
 
-/// The pause that a pool gets because a node has started on a backup, or on a copy of its directory.
+/// The pause that an open pool gets because a node has started on a backup, or on a copy of its
+/// directory. The pool may have granted units since, which are free again.
 ///
-/// It is a `PAUSE` with a reserved request id, and a `RESUME` with that id ends only this pause. Any
-/// other `PAUSE` or `RESUME` makes the pool its caller's again. The home keeps that among the pool's
-/// operator requests, where the latest value counts.
+/// It is a `PAUSE` with a reserved request id, and lies over any other pause. A `RESUME` with that id
+/// ends only this one, and a `RESUME` that names the pool ends all. The end of a show's pause does not,
+/// because no one has judged the pool then. The home keeps the state among the pool's operator
+/// requests, where the latest value counts.
 public enum RestorePause {
     static let requestHash: UInt64 = 0x9e37_7265_7374_6f72
-    private static let (begun, ended): (Int64, Int64) = (0, 1)
+
+    enum State: Int64 {
+        /// The pool is paused for no other reason.
+        case alone
+        case ended
+        /// Staff or a show have paused the pool too.
+        case shared
+    }
 
     /// The request for the pool's home, still without its ticket.
     public static func request(_ operation: Operation, _ pool: PoolKey, _ family: PoolFamily)
@@ -20,21 +31,46 @@ public enum RestorePause {
         return (request, .actor("restore"))
     }
 
-    enum Effect {
-        case ignored
-        case plain
-        /// The change stores this value under the reserved id.
-        case marked(Int64)
+    struct Effect {
+        let isPaused: Bool
+        /// The state to store; nil if it stays.
+        var state: State?
     }
 
     /// What a `PAUSE` or a `RESUME` does.
-    static func effect(of request: Request, _ home: Treasury) -> Effect {
+    ///
+    /// - Parameter isCopy: true until `recover` has settled the node's data directory.
+    static func effect(of request: Request, _ home: Treasury, isCopy: Bool) throws(CommandError)
+        -> Effect
+    {
+        let stored = home.operatorRequests.last { $0.hash == requestHash }
+        let state = stored.flatMap { State(rawValue: $0.value) } ?? .ended
+        let (isOwn, wasPaused) = (request.requestHash == requestHash, home.control.paused)
         // A pool with its most changes can store no more, so only staff resume it.
         let hasPlace = home.operatorRequests.count < Limits.operatorRequestsPerPool
-        let stands =
-            hasPlace && home.operatorRequests.last { $0.hash == requestHash }?.value == begun
-        guard request.requestHash == requestHash else { return stands ? .marked(ended) : .plain }
-        guard request.operation == .poolPause else { return stands ? .marked(ended) : .ignored }
-        return home.control.paused ? .ignored : hasPlace ? .marked(begun) : .plain
+        func effect(isPaused: Bool, _ next: State) -> Effect {
+            Effect(isPaused: isPaused, state: hasPlace && next != state ? next : nil)
+        }
+        if request.operation == .poolPause {
+            guard isOwn else { return effect(isPaused: true, state == .ended ? .ended : .shared) }
+            return effect(isPaused: true, !wasPaused ? .alone : state == .ended ? .shared : state)
+        }
+        if isOwn { return effect(isPaused: wasPaused && !(state == .alone && hasPlace), .ended) }
+        if wasPaused, !home.control.closing {
+            let name = home.definition.name
+            if isCopy { throw CommandError(text: PoolTexts.heldByCopy(name)) }
+            if request.isForShow, state != .ended {
+                throw CommandError(text: PoolTexts.heldByRestore(name))
+            }
+        }
+        return effect(isPaused: false, .ended)
+    }
+}
+
+extension Request {
+    /// For a RESUME: true if a show's pause ends, and no one has named the pool. It is stored in `user`.
+    public var isForShow: Bool {
+        get { user == 1 }
+        set { user = newValue ? 1 : 0 }
     }
 }

@@ -16,10 +16,11 @@ enum TermsRules {
 
     /// Decides an ALTER, PAUSE, RESUME or CLOSE.
     ///
+    /// - Parameter isCopy: see `RestorePause.effect`.
     /// - Returns: nil if the command is a retry, or changes nothing.
-    static func change(for request: Request, _ payload: Payload?, _ home: Treasury, nowMs: UnixMs)
-        throws(CommandError) -> Change?
-    {
+    static func change(
+        for request: Request, _ payload: Payload?, _ home: Treasury, isCopy: Bool, nowMs: UnixMs
+    ) throws(CommandError) -> Change? {
         var next = Change(control: home.control)
         if case .actor(let name) = payload { next.actor = name }
         switch request.operation {
@@ -30,13 +31,11 @@ enum TermsRules {
             next = altered
             next.requestHash = request.requestHash
         case .poolPause, .poolResume:
-            switch RestorePause.effect(of: request, home) {
-            case .ignored: return nil
-            case .plain: break
-            case .marked(let value):
-                (next.requestHash, next.fingerprint) = (RestorePause.requestHash, value)
+            let effect = try RestorePause.effect(of: request, home, isCopy: isCopy)
+            if let state = effect.state {
+                (next.requestHash, next.fingerprint) = (RestorePause.requestHash, state.rawValue)
             }
-            next.control = home.pausing(request.operation == .poolPause, nowMs: nowMs)
+            next.control = home.pausing(effect.isPaused, nowMs: nowMs)
         default: next.control = closing(home, nowMs: nowMs)
         }
         if home.control.closing {

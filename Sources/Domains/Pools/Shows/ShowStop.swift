@@ -74,7 +74,8 @@ extension PoolMachine {
             }
             let pause = Request(ticket: command.ticket, operation: .poolPause, pool: key)
             if let next = try TermsRules.change(
-                for: pause, .actor(given.actor), treasuries[treasury], nowMs: log.now.wallMs)
+                for: pause, .actor(given.actor), treasuries[treasury], isCopy: isCopy,
+                nowMs: log.now.wallMs)
             {
                 apply(next, treasury, &log, into: &effects)
             }
