@@ -523,7 +523,7 @@ struct MySQLEngineTests {
                 _ = try MySQLEngine(server.address(database, parameters))
                 Issue.record("trusted: \(parameters)")
             } catch {
-                guard case StoreError.denied(let text) = error else {
+                guard case StoreError.untrusted(let text) = error else {
                     Issue.record("\(error)")
                     continue
                 }

@@ -9,6 +9,7 @@ public struct ArbiterFailure: Hashable, Sendable {
         case full
         case locked
         case denied
+        case certificate
         case otherServer = "other_server"
         case switchover
         case unidentified
@@ -53,7 +54,9 @@ public struct ArbiterFailure: Hashable, Sendable {
             "run etcdctl compact, defrag and alarm disarm, and set --auto-compaction-retention"
         case .full: "free or add space on the database's disk"
         case .locked: "end the transaction or the process that holds the arbiter's lock"
-        case .denied: "correct the account or its rights, and send SIGHUP if a URL's file changed"
+        case .denied: "correct the account in the URL's file, or its password or rights"
+        case .certificate:
+            "renew the server's certificate, or add its new authority to the file that ca= names"
         case .otherServer:
             "make sure that the previous server will not return\(staysDown), then run: " + accept
         case .switchover:

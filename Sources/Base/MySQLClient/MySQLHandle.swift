@@ -108,12 +108,35 @@ public final class MySQLHandle {
 
     deinit { mysql_close(pointer) }
 
+    private var usesOpenSSL: Bool {
+        var library: UnsafePointer<CChar>?
+        return mariadb_get_info(pointer, MARIADB_TLS_LIBRARY, &library) == 0
+            && library.map { String(cString: $0).hasPrefix("OpenSSL") } == true
+    }
+
+    /// When the server's certificate or one of its authorities ends, in Unix seconds. It is nil
+    /// without TLS, and with a library that does not use OpenSSL.
+    public var certificateEndSeconds: Int64? {
+        guard isEncrypted, usesOpenSSL, mysql_get_client_version() < 40_000,
+            let transport = pointer.pointee.net.pvio
+        else { return nil }
+        // SAFETY: in all versions 3, the eighth word of a `MARIADB_PVIO` is its `MARIADB_TLS`, whose
+        // third is OpenSSL's connection. Their headers need others that are not installed.
+        typealias Words = UnsafePointer<OpaquePointer?>
+        guard let tls = Words(transport)[7], let ssl = Words(tls)[2],
+            let chain = SSL_get0_verified_chain(ssl)
+        else { return nil }
+        return (0..<OPENSSL_sk_num(chain)).compactMap { index -> Int64? in
+            var end = tm()
+            let certificate = OpaquePointer(OPENSSL_sk_value(chain, index))
+            return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1
+                ? Int64(timegm(&end)) : nil
+        }.min()
+    }
+
     /// The library has no option for this. Where neither way works, it goes on checking the name.
     private func ignoreHostName() {
-        var library: UnsafePointer<CChar>?
-        guard mariadb_get_info(pointer, MARIADB_TLS_LIBRARY, &library) == 0,
-            library.map({ String(cString: $0).hasPrefix("OpenSSL") }) == true
-        else { return }
+        guard usesOpenSSL else { return }
         // Before 3.4, it checks the authority whenever it has a file. Later versions do not.
         guard mysql_get_client_version() >= 30_400 else {
             return set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, UInt8(0))

@@ -37,13 +37,13 @@ package final class HTTPPoster: Sendable {
         try await call(url.target, body: nil, headers: headers)
     }
 
-    /// Asks for another path and query of the same server: with POST if there is a body.
-    package func call(_ target: String, body: [UInt8]?, headers: [(String, String)])
-        async throws(CurlFailure) -> HTTPReply
-    {
+    /// Asks for another path and query of the same server: by default with POST if there is a body.
+    package func call(
+        _ target: String, method: String? = nil, body: [UInt8]?, headers: [(String, String)]
+    ) async throws(CurlFailure) -> HTTPReply {
         precondition(target.utf8.first == UInt8(ascii: "/"), "a target must not change the host")
         var call = HTTPCall(
-            body == nil ? "GET" : "POST", "\(url)\(target)",
+            method ?? (body == nil ? "GET" : "POST"), "\(url)\(target)",
             headers: headers + [("User-Agent", "downpour/" + Program.version)], body: body,
             timeoutMs: timeoutMs)
         if let value = url.authorization { call.headers.append(("Authorization", value)) }

@@ -17,6 +17,7 @@ extension ArbiterFailure {
         case .full: .full
         case .locked: .locked
         case .denied: .denied
+        case .untrusted: .certificate
         case .otherIdentity: .otherServer
         case .arbiter(let reason, _): reason
         case .corrupt, .cannotOpen, .io, .newerSchema, .olderSchema, .foreign, .refused, .history,

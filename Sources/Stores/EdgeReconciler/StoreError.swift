@@ -42,6 +42,8 @@ public enum StoreError: Error, Sendable, Equatable {
     case behind(String)
     /// The server does not take these credentials, or they lack a right.
     case denied(String)
+    /// TLS has failed because of a certificate or a setting, at either end.
+    case untrusted(String)
     /// The arbiter's tables are on another server than the one that was accepted: it may have lost
     /// decisions, and nothing is changed until an operator accepts it.
     case otherIdentity(accepted: String, found: String)
@@ -76,7 +78,8 @@ extension StoreError: CustomStringConvertible {
         case .locked(let text) where text.hasPrefix("etcd "),
             .full(let text) where text.hasPrefix("etcd "),
             .unreachable(let text) where text.hasPrefix("etcd "),
-            .denied(let text) where text.hasPrefix("etcd "):
+            .denied(let text) where text.hasPrefix("etcd "),
+            .untrusted(let text) where text.hasPrefix("etcd "):
             text
         case .locked(let text): "the store is locked: \(text)"
         case .full(let text): "the store has no room: \(text)"
@@ -104,6 +107,7 @@ extension StoreError: CustomStringConvertible {
         case .unknownOutcome(let text): "the outcome of a commit to the store is unknown: \(text)"
         case .behind(let text): "the store has not caught up yet: \(text)"
         case .denied(let text): "the store denied access: \(text)"
+        case .untrusted(let text): "no secure connection to the store: \(text)"
         case .otherIdentity(let accepted, let found):
             "the arbiter's server is \(found), but \(accepted) was accepted. It may be a copy that "
                 + "lacks the latest failovers, so failover is suspended. Make sure that the previous "

@@ -2,6 +2,7 @@ import ArgumentParser
 import EdgeBus
 import EdgeJournal
 import EdgeReconciler
+import EdgeTypes
 import Foundation
 import NodeRuntime
 import RedisSync
@@ -22,7 +23,7 @@ extension StoreError {
     package var exit: ExitCode {
         switch self {
         case .locked, .full, .refused, .behind: Exit.tryLater
-        case .unreachable, .unknownOutcome, .io: Exit.unreachable
+        case .unreachable, .unknownOutcome, .io, .untrusted: Exit.unreachable
         case .denied, .otherIdentity: Exit.refused
         case .corrupt, .badRow, .history: Exit.badInput
         case .readOnly, .cannotOpen, .newerSchema, .olderSchema, .foreign, .badURL, .notForThis,
@@ -49,6 +50,8 @@ extension Exit {
     /// What a node ends with that cannot start: a supervisor tries again where that may help.
     package static func ofStart(_ error: any Error) -> ExitCode {
         switch error {
+        // These end with a change on the arbiter's server, and none on the node.
+        case StoreError.arbiter(.notDurable, _), StoreError.arbiter(.missing, _): tryLater
         case let error as StoreError: error.exit
         case let error as JournalError: error.exit
         case is NameTaken, is UnresolvedHost: tryLater

@@ -93,7 +93,10 @@ final class EtcdConnection {
         if wasConnected, !hasTimedOut { return Expired() }
         let text = "etcd at \(member): \(String(cString: curl_easy_strerror(code)))"
         switch code {
-        case CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM, CURLE_SSL_CACERT_BADFILE:
+        case CURLE_PEER_FAILED_VERIFICATION:
+            return StoreError.untrusted(
+                "\(text); renew its certificate, or check ca= in DOWNPOUR_ETCD_URLS")
+        case CURLE_SSL_CERTPROBLEM, CURLE_SSL_CACERT_BADFILE:
             return StoreError.badURL("\(text); check ca=, cert= and key= in DOWNPOUR_ETCD_URLS")
         default: return StoreError.unreachable(text)
         }

@@ -72,7 +72,7 @@ final class EtcdSession {
                 (connection, hasRenewed) = (nil, true)
             } catch let error as StoreError {
                 switch error {
-                case .unreachable, .badURL:
+                case .unreachable, .badURL, .untrusted:
                     // A member without a leader says more than one that is down.
                     if !problem.isEtcdWithoutLeader { problem = error }
                 case .denied:

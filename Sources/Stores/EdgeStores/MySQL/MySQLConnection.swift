@@ -100,7 +100,7 @@ package final class MySQLConnection {
         }
     }
 
-    private static func signIn(
+    static func signIn(
         _ address: MySQLAddress, _ endpoint: MySQLAddress.Endpoint?, _ options: MySQLOptions
     ) throws(StoreError) -> MySQLConnection {
         func isDenial(_ error: StoreError) -> Bool {
@@ -132,6 +132,9 @@ package final class MySQLConnection {
             try prepare(options)
         }
     }
+
+    /// See `MySQLHandle.certificateEndSeconds`.
+    var certificateEndSeconds: Int64? { handle.certificateEndSeconds }
 
     /// The prepared statements are closed before their connection.
     deinit { bulk = nil }
@@ -165,7 +168,7 @@ package final class MySQLConnection {
                 : StoreError.mysql(error.code, error.message, at: place)
         }
         guard !target.usesTLS || handle.isEncrypted else {
-            throw .denied(
+            throw .untrusted(
                 "\(place): the server offers no TLS; enable it there, or add tls=off to the URL")
         }
         return handle

@@ -62,9 +62,22 @@ extension StoreError {
         guard settings.contains(where: { words.contains($0) }) else {
             return .unreachable("\(place): the TLS handshake was interrupted: \(message)")
         }
-        return .denied(
-            "\(place): TLS failed: \(message); check tls, ca, cert and key in the store's URL. "
-                + MySQLFailure.tlsRemedy)
+        func says(_ any: String...) -> Bool { any.contains { words.contains($0) } }
+        let advice =
+            // An alert is the server's verdict on the client's certificate.
+            if says("alert") {
+                "check cert and key in the store's URL, and the server's TLS settings"
+            } else if says("expired") {
+                "the database's certificate has expired; renew it on the database"
+            } else if says("not yet valid") {
+                "the database's certificate is not valid yet; check the clocks"
+            } else if says("issuer", "self-signed", "self signed", "signature failure") {
+                "the database's certificate is from an unknown authority; if that is new, add it to "
+                    + "the file that ca= names. " + MySQLFailure.tlsRemedy
+            } else {
+                "check tls, ca, cert and key in the store's URL. " + MySQLFailure.tlsRemedy
+            }
+        return .untrusted("\(place): TLS failed: \(message); \(advice)")
     }
 
     /// The error of a `COMMIT`, which may have taken effect.
