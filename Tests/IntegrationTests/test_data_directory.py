@@ -10,7 +10,7 @@ import wallets
 from cluster import Cluster
 from node import Node, downpour, eventually
 from recovery import losses, recover, recovered
-from resp import Closed
+from resp import Closed, Failure
 from rooms import command
 
 
@@ -83,6 +83,32 @@ def test_an_older_copy_sells_nothing_and_repeats_no_order_id(start_node, directo
 
 
 @pytest.mark.long
+def test_the_end_of_a_shows_pause_runs_no_pool_of_a_copy(start_node, directory):
+    node = stopped_with_pools(start_node).start()
+
+    def show(action):
+        reply = node.request("POST", f"/v1/shows/live/{action}", listener="admin").json()
+        return reply["pools"][0].get("problem") or ""
+
+    def reserve():
+        return command(node, "STOCK.RESERVE sku bob 1 b")[0]
+
+    command(node, "ROOM.ATTACH live STOCK sku")
+    assert show("pause") == ""
+    assert node.stop() == 0
+    shutil.copytree(node.data.rename(directory / "old"), node.data)
+    node.start()
+    assert "downpour recover" in show("resume") and reserve() == "paused"
+    with pytest.raises(Failure, match="downpour recover"):
+        node.resp().call("RAIN.RESUME held")
+    recovered(node, "--copy", "older")
+    assert show("pause") == ""
+    assert "resume it by itself" in show("resume") and reserve() == "paused"
+    command(node, "STOCK.RESUME sku")
+    assert reserve() == "reserved"
+
+
+@pytest.mark.long
 def test_a_moved_directory_resumes_the_pools_that_its_start_has_paused(start_node, directory):
     node = stopped_with_pools(start_node)
     shutil.copytree(node.data.rename(directory / "old"), node.data)
@@ -91,7 +117,7 @@ def test_a_moved_directory_resumes_the_pools_that_its_start_has_paused(start_nod
     node.kill()
     found = losses(node.start())
     assert found["isCopy"]
-    assert (found["pausedRains"], found["pausedSkus"]) == (["later", "open"], ["sku"])
+    assert (found["pausedRains"], found["pausedSkus"]) == (["held", "later", "open"], ["sku"])
     assert problems(node) == ["directory_copied"]
     assert recover(node, "--dry-run").returncode == 1
     recovered(node, "--copy", "moved")

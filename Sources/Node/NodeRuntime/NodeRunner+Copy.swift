@@ -74,6 +74,7 @@ extension NodeRunner {
             }
             try FoundCopy.remove(in: directory)
         }
+        for loop in loops { try await loop.eventLoop.submit { loop.core.isCopy = false }.get() }
         isCopy.store(false, ordering: .relaxed)
         return nil
     }

@@ -287,9 +287,10 @@ struct ShowControls: Sendable {
         var given = given
         given.pool = Text64(pool.id)
         guard
-            case .payload(let request, let payload) = verb.command(for: pool).request(
+            case .payload(var request, let payload) = verb.command(for: pool).request(
                 given, ticket: .unassigned, actor: order.actor)
         else { preconditionFailure("a change without its actor") }
+        if verb == .resume { request.isForShow = true }
         return await runner.ask(request, payload: payload)
     }
 }

@@ -71,6 +71,8 @@ final class NodeStart: RecoveryHost {
             }
             Birthmark.renew(directory, log)
         }
+        let isCopy = FoundCopy.read(in: directory) != nil
+        for core in 0..<recovery.cores.count { recovery.cores[core].isCopy = isCopy }
         if let skip = try OrderFloor.read(in: directory)?.drawSkip() {
             for core in 0..<recovery.cores.count { recovery.cores[core].skipOrderNumbers(skip) }
         }

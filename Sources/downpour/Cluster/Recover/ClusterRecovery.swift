@@ -41,8 +41,8 @@ final class ClusterRecovery {
             } else if try await !giveUp(survey) {
                 if survey.cluster?.unserved ?? 0 > 0 {
                     try wait(for: survey, seconds: round / 4)
-                } else if let node = survey.nodes.first(where: \.losses.isCopy) {
-                    try await CopyRecovery(session).settle(node)
+                } else if case let copies = survey.nodes.filter(\.losses.isCopy), !copies.isEmpty {
+                    try await CopyRecovery(session).settle(copies)
                     hasActed = true
                 } else if try await !cleanUp(survey) {
                     return try await finish(survey)
