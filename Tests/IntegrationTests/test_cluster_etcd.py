@@ -99,7 +99,7 @@ def test_a_node_fails_over_with_tls_and_a_login_while_etcd_loses_its_leader(
     shop = Shop(directory, make_node, etcd)
     for urls, code, text in ((etcd.urls.replace(":s3%2C", ":xx%2C"), 77, "check the login"),
                              (anonymous, 77, "check the login"),
-                             (etcd.urls.split("?")[0], 78, "check ca=")):
+                             (etcd.urls.split("?")[0], 69, "check ca=")):
         fails(code, text, "cluster", "arbiter", "status", env={"DOWNPOUR_ETCD_URLS": urls})
     # A change of the password ends the nodes' logins.
     etcd.control("user", "passwd", "downpour", "--interactive=false", typed="s3,new\n")

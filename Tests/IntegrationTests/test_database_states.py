@@ -173,8 +173,8 @@ def test_wrong_settings_still_end_a_starting_node(database, member):
     for url, code in [
         (url_of(database.port, account="dp:wr0ng"), 77),
         (url_of(database.port, closed, account="dp:wr0ng"), 77),
-        (url_of(database.port, query="?tls=verify"), 77),
-        (url_of(database.port, query=f"?cert={files.cert}&key={files.ca_key}"), 77),
+        (url_of(database.port, query="?tls=verify"), 69),
+        (url_of(database.port, query=f"?cert={files.cert}&key={files.ca_key}"), 69),
         (url_of(database.port, query="?cert=/no/such/file"), 78),
         (url_of(database.port, query="?tsl=verify"), 78),
     ]:
@@ -332,7 +332,7 @@ def test_a_database_that_may_forget_is_no_arbiter(database, member):
     database.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 2")
     try:
         node = member(database.url).launch()
-        assert node.wait(60) == 78 and "innodb_flush_log_at_trx_commit" in node.log()
+        assert node.wait(60) == 75 and "innodb_flush_log_at_trx_commit" in node.log()
     finally:
         database.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 1")
 

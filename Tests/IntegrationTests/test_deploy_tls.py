@@ -193,7 +193,7 @@ def test_a_database_on_another_address_needs_a_trusted_certificate_for_it(direct
     other = make_certificates(directory / "other", "127.0.0.2")
     for rejected in (migrate("127.0.0.2"), migrate("127.0.0.3", f"?ca={files.ca}"),
                      migrate("127.0.0.2", f"?tls=verify-ca&ca={other.ca}")):
-        assert rejected.returncode == 77 and "ca=FILE" in rejected.stderr, rejected.stderr
+        assert rejected.returncode == 69 and "ca=FILE" in rejected.stderr, rejected.stderr
     for host, query in [("127.0.0.2", f"?ca={files.ca}"), ("127.0.0.3", "?tls=required"),
                         ("127.0.0.3", f"?tls=verify-ca&ca={files.ca}")]:
         accepted = migrate(host, query)

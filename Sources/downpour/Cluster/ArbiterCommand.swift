@@ -161,7 +161,7 @@ struct ArbiterCommand: AsyncParsableCommand {
             let shown = error.isArbiterMoved ? StoreError.arbiterMoved : error
             Console.note("downpour cluster arbiter: \(shown)")
             switch error {
-            case .unreachable, .unknownOutcome: throw Exit.unreachable
+            case .unreachable, .unknownOutcome, .untrusted: throw Exit.unreachable
             case .denied: throw Exit.refused
             case .badURL: throw Exit.configuration
             case .locked: throw Exit.tryLater

@@ -54,6 +54,9 @@ package struct RestoreFile: Codable, Sendable {
                 try RestoreMarks($0).mark(of: file.node)
             }
         } catch let error as StoreError where !error.isOutage {
+            // A store that could not be asked may yet be the right one.
+            if case .denied = error { throw error }
+            if case .untrusted = error { throw error }
             reason = " (\(error))"
         }
         guard mark?.backup != file.backup else { return }
