@@ -335,7 +335,7 @@ targets += layer(
             "JSON", "HTTPCalls", "TextFiles", "Pools", "Procedures", "Providers", "EventDelivery",
             "EventQueues", "EventRuntime", "RedisStore",
             "RedisSync", "Rooms", "Sinks", "StoreDumps", "StoreQueries", "StoreRetention",
-            "Wallets", "WordFilter", "RoomTypes", "Logging", "NIOCore", "NIOPosix",
+            "Wallets", "WordFilter", "RoomTypes", "Logging", "NIOCore", "NIOPosix", "NIOSSL",
             "ServiceLifecycle", "UnixSignals", "CFileBirth"),
         module(
             "Backups", uses: "Arbiters", "EdgeJournal", "EdgeReconciler", "EdgeRecovery",
@@ -589,7 +589,8 @@ targets += layer(
             "NIOCore", "NIOEmbedded", "NIOPosix"),
         test(
             "EdgeAdminTests", uses: "EdgeAdmin", "DownpourClient", "RouteTestSupport",
-            "Authentication", "NodeRuntime", settings: application),
+            "Authentication", "NodeRuntime", "EdgeReconciler", "EdgeTypes", "TopologyFiles",
+            settings: application),
         test("DownpourClientTests", uses: "DownpourClient", "NIOCore", "NIOPosix", "NIOSSL"),
         test(
             "MarketTests", uses: "Market", "DownpourClient", "RouteTestSupport", "EdgeAdmin",

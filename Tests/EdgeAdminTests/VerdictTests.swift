@@ -1,4 +1,7 @@
+import EdgeReconciler
+import EdgeTypes
 import Testing
+import TopologyFiles
 
 @testable import EdgeAdmin
 
@@ -82,5 +85,85 @@ struct VerdictTests {
         var world = World()
         world.nodes.removeLast()
         #expect(world.kinds == ["node_unasked"])
+        let verdict = Verdict(cluster: world.cluster, nodes: world.nodes, rejecting: ["n2"])
+        #expect(verdict.problems.map(\.kind) == ["token_rejected"])
+    }
+
+    @Test(
+        "a certificate is a problem from 30 days before its end, once for all nodes",
+        arguments: ["cluster", "authority", "clients", "database", "login"],
+        [(31, []), (29, ["certificate_ending"]), (-1, ["certificate_invalid"])]
+            as [(Int64, [String])])
+    func certificates(use: String, row: (days: Int64, kinds: [String])) {
+        var world = World()
+        let nowMs: Int64 = 1_800_000_000_000
+        for number in world.nodes.indices {
+            world.nodes[number].clock.timeMs = nowMs
+            world.nodes[number].certificates = [
+                .init(use: use, name: "a.pem", endsMs: nowMs + row.days * 86_400_000)
+            ]
+        }
+        #expect(world.kinds == row.kinds)
+        #expect(world.problems.allSatisfy { $0.reason == use && $0.subjects.count == 3 })
+    }
+
+    @Test("a database that rejects all nodes is one problem for each effect, whatever their number")
+    func rejectingDatabase() {
+        func problems(_ error: StoreError) -> [Verdict.Problem] {
+            var world = World()
+            let text = error.description
+            for number in world.nodes.indices {
+                world.nodes[number].storeError = text
+                world.nodes[number].storeBlocked = NodeStatus.Blockage(error: text)
+                world.nodes[number].breakers = [
+                    .init(target: "store", state: "open", failures: 9, error: text)
+                ]
+                world.nodes[number].failover = .init(state: "suspended", lastError: text)
+            }
+            return world.problems
+        }
+        let untrusted = problems(.untrusted("it has expired"))
+        #expect(untrusted.map(\.kind) == ["certificate_invalid"])
+        #expect(untrusted.allSatisfy { $0.subjects.count == 3 && !$0.remedy.contains("account") })
+        #expect(problems(.denied("no")).map(\.kind) == ["store_blocked", "failover_suspended"])
+    }
+
+    @Test("a node without a place and one on another host are problems while they run")
+    func topology() {
+        var world = World()
+        world.cluster.nodes[1].unplaced = true
+        world.cluster.nodes[2].appliedHost = "10.0.0.3"
+        #expect(world.kinds == ["host_differs", "node_unplaced"])
+        world.cluster.nodes[1].state = "dead"
+        #expect(world.kinds == ["node_down", "host_differs"])
+    }
+
+    @Test("a node lacks a place unless the file explains that, and `--advertise` changes no host")
+    func drift() throws {
+        let text = """
+            version: 1
+            cluster: c
+            shards: 8
+            replicas: 1
+            regions:
+              - name: r
+                nodes:
+                  - {name: holder, zone: a, host: 10.0.0.1}
+                  - {name: drained, zone: a, host: 10.0.0.2, weight: 0}
+                  - {name: light, zone: a, host: 10.0.0.3, weight: 0.01}
+                  - {name: returned, zone: a, host: 10.0.0.4}
+            """
+        let nodes = ["holder", "drained", "light", "returned", "new"].map {
+            ClusterNode(
+                name: $0, region: "r", zone: "a", host: "10.0.0.1", http: 1, resp: 2, bus: 3,
+                admin: 4)
+        }
+        let drift = TopologyDrift(
+            try TopologyFile.read(text, file: "f"), members: Array(repeating: [0], count: 8),
+            nodes: nodes)
+        #expect(nodes.indices.filter(drift.isUnplaced) == [3, 4])
+        #expect(
+            [0, 1, 4].map { drift.otherHost(of: $0, overridden: nil) } == [nil, "10.0.0.2", nil])
+        #expect(drift.otherHost(of: 1, overridden: "10.0.0.2") == nil)
     }
 }

@@ -8,12 +8,12 @@ import threading
 from types import SimpleNamespace
 
 
-def make_certificates(directory, address="127.0.0.1"):
+def make_certificates(directory, address="127.0.0.1", days=90):
     """An authority, and one certificate of it that serves both the address and a client."""
     files = SimpleNamespace(**{name: directory / f"{name}.pem"
                                for name in ("ca", "ca_key", "cert", "key")})
     new = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-           "-nodes", "-days", "2"]
+           "-nodes", "-days", str(days)]
     for rest in (
         ["-subj", "/CN=authority", "-keyout", files.ca_key, "-out", files.ca],
         ["-subj", f"/CN={address}", "-keyout", files.key, "-out", files.cert,
@@ -65,10 +65,16 @@ class Relay:
                         return
                     if end is client:
                         self.observe(client, data)
+                    else:
+                        data = self.passed(data)
                     (server if end is client else client).sendall(data)
 
     def observe(self, client, data):
         """Is given what a client sends."""
+
+    def passed(self, data):
+        """What a client gets of the server's bytes."""
+        return data
 
 
 class ReadSplitter(Relay):

@@ -3,12 +3,16 @@
 import json
 import re
 import signal
+import subprocess
 
 import pytest
 
 from cluster import Cluster, free_ports
 from failover import status
 from node import downpour, eventually
+from rooms import command
+from servers import MariaDB
+from store_fixtures import Relay, make_certificates
 
 TOKEN = "an-admin-token-of-enough-length-for-a-node"
 
@@ -85,6 +89,126 @@ def test_users_who_are_left_out_stay_in_the_verdict_after_a_return(start_node, e
     assert node.resp().call("RAIN.GRAB eve 2")[0] == "lost"
     node.resp().call(end)
     agreed([node])
+
+
+@pytest.mark.long
+def test_a_node_without_a_place_or_on_another_host_is_a_problem_until_a_file_is_applied(
+        directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=16, spare=["n4"]).start()
+    first = cluster.nodes["n1"]
+
+    def apply():
+        done = downpour("topology", "apply", cluster.file, "--admin", first.ready["admin"])
+        assert done.returncode == 0, done.stdout + done.stderr
+        agreed([first])
+
+    cluster.add("n4")
+    assert agreed([first, cluster.nodes["n4"]], "node_unplaced")[0]["subjects"] == ["n4"]
+    apply()
+    assert cluster.nodes["n4"].stop() == 0
+    cluster.file.write_text(cluster.file.read_text().replace(
+        "zone: n4, host: 127.0.0.1", "zone: n4, host: localhost"))
+    cluster.nodes["n4"].start()
+    assert agreed([first, cluster.nodes["n4"]], "host_differs")[0]["subjects"] == ["n4"]
+    apply()
+
+
+@pytest.mark.long
+def test_a_node_that_has_another_token_is_said_to_reject_it(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, shards=4, env={"DOWNPOUR_ADMIN_TOKEN": TOKEN})
+    (file := directory / "token").write_text(TOKEN)
+    del cluster.nodes["n2"].env["DOWNPOUR_ADMIN_TOKEN"]
+    cluster.nodes["n2"].env |= {"DOWNPOUR_ADMIN_TOKEN_FILE": str(file),
+                                "DOWNPOUR_SECRET_OVERLAP": "0s"}
+    cluster.start()
+    file.write_text(TOKEN[::-1])
+
+    def shown():
+        text = downpour("cluster", "status", "--admin", cluster.nodes["n1"].ready["admin"],
+                        env={"DOWNPOUR_ADMIN_TOKEN": TOKEN}).stdout
+        return "a problem: the token is rejected by n2" in text and text
+    assert "firewall" not in eventually(shown)
+
+
+@pytest.mark.long
+def test_the_databases_certificate_is_named_once_and_stops_no_restart(request, directory, make_node):
+    files = make_certificates(directory, days=10)
+    maria = MariaDB(directory / "maria", free_ports(1)[0],
+                    options=[f"--ssl-cert={files.cert}", f"--ssl-key={files.key}"])
+    request.addfinalizer(maria.kill)
+    maria.start()
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=4,
+                      store=f"{maria.url}?tls=verify&ca={files.ca}").start()
+    first, _, last = cluster.nodes.values()
+    [ending] = agreed([first], "certificate_ending")
+    assert ending["reason"] == "database"
+
+    def install(cert, key):
+        files.cert.write_bytes(cert)
+        files.key.write_bytes(key)
+        maria.stop()
+        maria.start()
+
+    def says(words):
+        [problem] = agreed([first], "certificate_invalid")
+        return problem["subjects"] == cluster.names and words in problem["details"][0]
+
+    expired = subprocess.run(
+        ["openssl", "x509", "-in", files.cert, "-CA", files.ca, "-CAkey", files.ca_key,
+         "-days", "-1"], check=True, capture_output=True).stdout
+    install(expired, files.key.read_bytes())
+    eventually(lambda: says("certificate has expired; renew it"), 60)
+    (directory / "new").mkdir()
+    new = make_certificates(directory / "new")
+    install(new.cert.read_bytes(), new.key.read_bytes())
+    eventually(lambda: says("from an unknown authority"), 60)
+    assert "rights" not in status(first).stdout
+    last.kill()
+    assert last.launch().wait() == 69
+    files.ca.write_bytes(files.ca.read_bytes() + new.ca.read_bytes())
+    last.start()
+    agreed([first, last])
+
+
+class PortForward(Relay):
+    """Leads to one node, and replaces the admin addresses in its replies by one that is closed."""
+
+    def __init__(self, target):
+        self.closed = b'"admin":"127.0.0.1:%d"' % free_ports(1)[0]
+        super().__init__(target)
+
+    def passed(self, data):
+        return re.sub(rb'"admin":"127.0.0.1:\d+"', self.closed, data)
+
+
+@pytest.mark.long
+def test_status_backup_and_audit_work_through_a_port_forward(directory, make_node):
+    env = {"DOWNPOUR_ADMIN_TOKEN": TOKEN, "DOWNPOUR_ADMIN_READ_TOKEN": TOKEN[::-1]}
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, env=env).start()
+    first = cluster.nodes["n1"]
+    command(first, "RAIN.CREATE r AMOUNT 90 COUNT 9 SLICES 4")
+    for user in range(5):
+        assert command(first, f"RAIN.GRAB r {user}")[0] == "granted"
+    with PortForward(cluster.ports["n1"]["admin"]) as forward:
+        def run(*words):
+            done = downpour(*words, "--admin", f"127.0.0.1:{forward.port}", env=env, timeout=120)
+            assert done.returncode == 0, done.stdout + done.stderr
+            return done.stdout
+        assert "3 of 3 nodes are healthy" in eventually(lambda: run("cluster", "status"), 60)
+        assert "journals of 3 of 3 nodes" in eventually(lambda: run("audit"), 60)
+        run("backup", directory / "backup")
+    assert len(list((directory / "backup").glob("node-*"))) == 3
+    verified = downpour("backup", "verify", directory / "backup", "--json")
+    assert verified.returncode == 0 and json.loads(verified.stdout)["audits"][0]["claims"] == 5
+
+    def relayed(method, path, token, name="n2"):
+        headers = {"Authorization": f"Bearer {token}", "Downpour-Relay": name}
+        return first.request(method, path, headers, listener="admin").status
+    assert relayed("GET", "/v1/status", TOKEN[::-1]) == 200
+    assert relayed("GET", "/v1/status", "wrong") == 401
+    assert relayed("GET", "/v1/status", TOKEN, "n9") == 503
+    assert relayed("GET", "/v1/backup/a1", TOKEN[::-1]) == 403
+    assert relayed("GET", "/v1/losses", TOKEN) == 400
 
 
 def test_each_address_that_does_not_reply_is_named():

@@ -1,4 +1,4 @@
-"""SIGHUP replaces the secrets that came from files, and keeps those whose files are unusable."""
+"""A node replaces the secrets whose files change, and keeps those whose files are unusable."""
 
 import signal
 from datetime import UTC, datetime, timedelta
@@ -31,9 +31,11 @@ def write(directory, **texts):
 
 
 def reload(node, line, count=1):
-    wanted = node.log().count(line) + count
+    """The node may have noticed the change before the signal, so lines count from the last call."""
+    start = getattr(node, "reloaded_at", 0)
     node.signal(signal.SIGHUP)
-    eventually(lambda: node.log().count(line) >= wanted, what=line)
+    eventually(lambda: node.log()[start:].count(line) >= count, what=line)
+    node.reloaded_at = len(node.log())
 
 
 def client_secrets():
@@ -65,11 +67,38 @@ def accepted(node, secrets):
 def test_an_old_secret_is_valid_until_the_overlap_ends(directory, start_node, overlap, line):
     old, new = client_secrets(), client_secrets()
     node = start_node(*SMALL, "--secret-overlap", overlap, env=write(directory, **old))
-    write(directory, **new)
     assert accepted(node, new) == set()
+    write(directory, **new)
     reload(node, line, len(new))
     assert accepted(node, new) == set(new)
     assert accepted(node, old) == (set(old) if line == REPLACED else set())
+
+
+@pytest.mark.long
+def test_a_swapped_link_replaces_secrets_and_certificates_without_a_signal(directory, start_node):
+    def mount(version):
+        """As the kubelet does it."""
+        (folder := directory / version).mkdir()
+        secrets = client_secrets()
+        write(folder, **secrets)
+        certificate(folder, "node")
+        (directory / "next").symlink_to(version)
+        (directory / "next").replace(directory / "..data")
+        return secrets
+
+    old = mount("first")
+    for name in [*old, "node.pem", "node.key"]:
+        (directory / name).symlink_to(f"..data/{name}")
+    node = start_node(*SMALL, "--secret-overlap", "0s", env={
+        f"DOWNPOUR_{name}_FILE": str(directory / name) for name in old})
+    secured = start_node(*SMALL, "--tls-cert", directory / "node.pem",
+                         "--tls-key", directory / "node.key", name="secured")
+    shown = serial(secured, directory / "node.pem")
+    new = mount("second")
+    eventually(lambda: accepted(node, new) == set(new) and accepted(node, old) == set())
+    eventually(lambda: "reloaded the certificate" in secured.log())
+    assert serial(secured, directory / "node.pem") != shown
+    assert "keeping the previous" not in node.log() + secured.log()
 
 
 def test_the_connection_of_a_removed_account_is_closed(directory, start_node):
@@ -178,9 +207,13 @@ def test_a_running_cluster_changes_its_key(directory, make_node):
 @pytest.mark.parametrize("reloaded", [["n1"], ["n2", "n3"]], ids="-".join)
 def test_a_node_that_restarts_during_the_keys_overlap_stays_in(directory, make_node, reloaded):
     env = write(directory, CLUSTER_KEY=KEY) | {"DOWNPOUR_SECRET_OVERLAP": "1h"}
-    cluster = Cluster(directory, make_node, cores=1, shards=4, env=env).start()
-    write(directory, CLUSTER_KEY=token_hex(32))
+    cluster = Cluster(directory, make_node, cores=1, shards=4, env=env)
+    for node in cluster.nodes.values():
+        node.env |= write(node.directory, CLUSTER_KEY=KEY)
+    cluster.start()
+    key = token_hex(32)
     for name in reloaded:
+        write(cluster.nodes[name].directory, CLUSTER_KEY=key)
         reload(cluster.nodes[name], REPLACED)
     node = cluster.nodes["n1"]
     node.kill()

@@ -14,7 +14,7 @@ def credentials(directory: Path, core: int) -> tuple[Path, Path]:
     """Makes a self-signed ECDSA P-256 certificate and its key, once."""
     certificate, key = directory / "certificate.pem", directory / "key.pem"
     load.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-              "-nodes", "-days", 2, "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1",
+              "-nodes", "-days", 90, "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1",
               "-out", certificate, "-keyout", key], core, 60)
     return certificate, key
 

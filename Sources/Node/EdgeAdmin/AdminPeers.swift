@@ -18,8 +18,10 @@ struct AdminPeers {
         case verdict = "/v1/node/verdict"
     }
 
-    private struct Failure: Error, CustomStringConvertible {
+    struct Failure: Error, CustomStringConvertible {
         let description: String
+        /// Nil if the peer has not replied.
+        var status: Int?
     }
 
     static let timeoutMs: Int64 = 10_000
@@ -115,28 +117,35 @@ struct AdminPeers {
     private func send<Reply: Decodable>(
         _ body: [UInt8]?, to route: Route, of peer: ClusterNode, timeoutMs: Int64
     ) async throws -> Reply {
-        let address = (peer.host.contains(":") ? "[\(peer.host)]" : peer.host) + ":\(peer.admin)"
-        guard let url = OutboundURL(runner.options.adminScheme + address + route.rawValue),
-            let ticket = PeerTicket.route(route.rawValue, node: peer.name).make(runner)
-        else { throw Failure(description: "\(address) is not a valid address") }
-        let poster = try HTTPPoster(
-            url, timeoutMs: timeoutMs, replyLimitBytes: 8 << 20,
-            authorities: runner.options.clusterAuthority)
-        let headers = [("Authorization", "Bearer \(ticket)"), ("Connection", "close")]
-        let reply =
-            if let body {
-                try await poster.post(
-                    body, headers: headers + [("Content-Type", "application/json")])
-            } else {
-                try await poster.get(headers: headers)
-            }
+        let address = peer.address(peer.admin)
+        let reply = try await exchange(
+            route.rawValue, with: peer, body: body, timeoutMs: timeoutMs, replyLimitBytes: 8 << 20)
         guard reply.isSuccess else {
-            throw Failure(description: "\(address) replied \(reply.status)")
+            throw Failure(description: "\(address) replied \(reply.status)", status: reply.status)
         }
         let json = try JSONSerialization.jsonObject(with: Data(reply.body))
         guard let read = RecordReader.read(Reply.self, from: json) else {
             throw Failure(description: "the reply of \(address) is not that of a node")
         }
         return read
+    }
+
+    /// Sends a request with a ticket for its path, and returns the reply whatever its status is.
+    func exchange(
+        _ path: String, query: String? = nil, method: String? = nil, with peer: ClusterNode,
+        body: [UInt8]?, actor: String? = nil, timeoutMs: Int64, replyLimitBytes: Int
+    ) async throws -> HTTPReply {
+        let address = peer.address(peer.admin)
+        guard let url = OutboundURL(runner.options.adminScheme + address + path),
+            let ticket = PeerTicket.route(path, node: peer.name).make(runner)
+        else { throw Failure(description: "\(address) is not a valid address") }
+        let poster = try HTTPPoster(
+            url, timeoutMs: timeoutMs, replyLimitBytes: replyLimitBytes,
+            authorities: runner.options.clusterAuthority)
+        var headers = [("Authorization", "Bearer \(ticket)"), ("Connection", "close")]
+        if body != nil { headers.append(("Content-Type", "application/json")) }
+        if let actor { headers.append(("X-Actor", actor)) }
+        return try await poster.call(
+            path + (query.map { "?" + $0 } ?? ""), method: method, body: body, headers: headers)
     }
 }

@@ -37,7 +37,9 @@ package final class AdminServer: AdminListener {
             let check = AdminGuard<BasicRequestContext>(
                 runner: runner, sessions: sessions, isSecret: isSecret)
             return AdminRoutes(
-                router: router.group().add(middleware: check).add(middleware: log),
+                router: router.group().add(middleware: check)
+                    .add(middleware: AdminRelay<BasicRequestContext>(runner: runner))
+                    .add(middleware: log),
                 contract: contract)
         }
         let (guarded, secret) = (routes(isSecret: false), routes(isSecret: true))

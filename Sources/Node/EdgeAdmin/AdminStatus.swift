@@ -81,6 +81,11 @@ enum AdminStatus {
         if !quarantined.leftOut.isEmpty { status.leftOut = Tally.list(quarantined.leftOut) }
         if runner.shared.isAccessListStale { status.revocationsStale = true }
         status.unfit = unfit(runner)
+        if case let readings = runner.certificateWatch.readings(runner), !readings.isEmpty {
+            status.certificates = readings.map {
+                .init(use: $0.use.rawValue, name: $0.name, endsMs: $0.endsMs, error: $0.error)
+            }
+        }
         let books = try await BooksRepair(runner).standing()
         (status.shardsUnrepaired, status.hasWallets) = (books.unrepaired, books.hasWallets)
         if let cluster = runner.cluster {
@@ -238,6 +243,18 @@ enum AdminStatus {
                 members[owner].epoch = max(members[owner].epoch ?? 0, rows[shard]?.epoch ?? 0)
             }
         }
+        let target = try await cluster.replicas?.withNode { $0.target }
+        if let target, let file = TopologyDrift.file(target.topology.file ?? plan.fileText) {
+            let drift = TopologyDrift(file, members: target.members, nodes: plan.nodes)
+            for number in members.indices where !view.isRetired(number) {
+                if drift.isUnplaced(number) { members[number].unplaced = true }
+                let overridden =
+                    number == plan.own ? plan.overridden : view.overriddenValues(of: number)
+                members[number].appliedHost = overridden.flatMap {
+                    drift.otherHost(of: number, overridden: $0["host"])
+                }
+            }
+        }
         let findings = StoppedShards(view: view, agent: agent)
         var reply = ClusterReply(
             cluster: plan.name, node: plan.nodes[plan.own].name, shards: plan.shards,
@@ -259,8 +276,7 @@ enum AdminStatus {
                 reply.nodes.append(member)
             }
         }
-        reply.undumpedRemovalMs = try await cluster.replicas?.withNode { $0.target }
-            .undumpedRemovalMs
+        reply.undumpedRemovalMs = target?.undumpedRemovalMs
         let global = held[Topology.globalShard].map { plan.nodes[$0] }
         reply.globalShard = ClusterReply.Place(
             region: global.first?.region, nodes: global.map(\.name))

@@ -16,7 +16,7 @@ enum AdminStore {
                 throw AdminProblem(
                     status: .notFound, code: "no-store", detail: "this node has no store")
             }
-            if request.query("cluster") == "true", runner.options.cluster?.nodes.count ?? 1 > 1 {
+            if request.query("cluster") == "true", runner.cluster?.plan.nodes.count ?? 1 > 1 {
                 return try await auditor.report(isFull: isFull)
             }
             // Without a URL each node has a store of its own, unless an arbiter needs one for all.

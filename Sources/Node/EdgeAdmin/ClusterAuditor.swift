@@ -115,7 +115,11 @@ actor ClusterAuditor {
             !$0.key.hasPrefix("DOWNPOUR_") || $0.key.hasPrefix("DOWNPOUR_REDIS_")
         }
         variables["DOWNPOUR_ADMIN_TOKEN"] = ticket
-        variables["DOWNPOUR_STORE_URL"] = options.storeURL
+        if let path = options.file(of: "DOWNPOUR_STORE_URL") {
+            variables["DOWNPOUR_STORE_URL_FILE"] = path
+        } else {
+            variables["DOWNPOUR_STORE_URL"] = options.storeURL
+        }
         if options.clusterCertificate != nil {
             variables["DOWNPOUR_CLUSTER_CA"] = options.clusterAuthority
         } else {

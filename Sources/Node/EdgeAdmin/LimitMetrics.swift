@@ -41,7 +41,7 @@ extension MetricsText {
             "When the first of the TLS certificates expires.",
             runner.certificates.map(\.validSeconds.upperBound).min())
         gauge(
-            "downpour_reload_rejected", "Secrets and certificates that the last SIGHUP rejected.",
+            "downpour_reload_rejected", "Secrets and certificates that the last reload rejected.",
             runner.shared.rejectedReloads.load(ordering: .relaxed))
         gauge(
             "downpour_trades_due", "Pending trades that wait for a query of their provider.",

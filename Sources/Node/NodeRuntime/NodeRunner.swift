@@ -53,6 +53,7 @@ public final class NodeRunner: Sendable {
     /// For the admin and RESP listeners.
     public let clusterTLS: TLSHolder?
     package var certificates: [TLSHolder] { [tls, clusterTLS].compactMap { $0 } }
+    package let certificateWatch = CertificateWatch()
     let listeners = Mutex<ClientListeners?>(nil)
     private let joined = Mutex<ClusterService?>(nil)
     private let snapshotted: SavedSnapshots

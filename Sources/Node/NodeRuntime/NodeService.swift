@@ -35,6 +35,7 @@ public enum NodeService {
         for warning in options.unknownVariables + options.secretWarnings() {
             log.warning("\(warning)")
         }
+        let files = WatchedFiles(options)
         try await OwnHosts.waitUntilResolved(options, log)
         var starting = options
         if let overlap = KeyOverlap(options, nowMs: SystemClock.now().wallMs) {
@@ -81,6 +82,10 @@ public enum NodeService {
             ])
         let secrets = SecretReloader(runner)
         await secrets.resumeKeyOverlap(options)
+        let reloads = Task { await secrets.follow(files) }
+        defer { reloads.cancel() }
+        let certificates = Task { await runner.certificateWatch.run(runner) }
+        defer { certificates.cancel() }
         let slices = Task { await runner.pauseCopiedSlices() }
         defer { slices.cancel() }
         let limits = Task { await runner.limits.run(runner) }

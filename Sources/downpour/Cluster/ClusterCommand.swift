@@ -45,9 +45,9 @@ struct ClusterStatus: AsyncParsableCommand {
 
     private func showCluster(_ answer: Answer<ClusterReply>) async throws -> Verdict {
         let cluster = try answer.read()
-        let replies = await options.client.statuses(of: cluster)
+        let (replies, rejecting) = await options.client.survey(cluster)
         let nodes = cluster.nodes.compactMap { replies[$0.name]?.status }
-        let verdict = Verdict(cluster: cluster, nodes: nodes)
+        let verdict = Verdict(cluster: cluster, nodes: nodes, rejecting: rejecting)
         let unasked = verdict.problems(of: .nodeUnasked).flatMap(\.subjects)
         guard !options.json else {
             var document = answer.object
@@ -57,7 +57,7 @@ struct ClusterStatus: AsyncParsableCommand {
                 ) { $1 }
             }
             document["nodes"] = members
-            document["unasked"] = unasked
+            document["unasked"] = unasked + rejecting.sorted()
             document["stopped"] = ([answer.object] + members).flatMap {
                 $0["stopped"] as? [Any] ?? []
             }
@@ -99,10 +99,13 @@ struct ClusterStatus: AsyncParsableCommand {
         Console.say(
             "\(subject) has \(count == 1 ? "a problem" : "\(count) problems; the worst"): "
                 + worst.summary)
+        var said = Set<String>()
         for problem in verdict.problems {
             Console.say("\n\(problem.severity): \(problem.summary)")
             let advice = ["users notice: " + problem.effect, "remedy: " + problem.remedy]
-            for line in problem.details + advice { Console.say("  " + line) }
+            // Several problems may follow from one error.
+            let details = problem.details.filter { said.insert($0).inserted }
+            for line in details + advice { Console.say("  " + line) }
         }
         Console.say("")
     }
@@ -134,7 +137,7 @@ struct ClusterStatus: AsyncParsableCommand {
         "clock", "consumerGroups", "failover", "providerRejections", "storeBlocked", "storeWarning",
         "viewers", "viewersHopping", "quarantined", "payouts", "outdatedPools", "outdatedGroups",
         "shardsUnrepaired", "hasWallets", "isCopy", "storeProof", "warnings",
-        "unfit", "stopped", "diskReplacedMs", "sharedSettings",
+        "unfit", "stopped", "diskReplacedMs", "sharedSettings", "certificates",
     ]
 
     /// What `--json` adds to a member.

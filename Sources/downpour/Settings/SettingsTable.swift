@@ -96,7 +96,7 @@ package enum ListenerSection: SettingSection {
         .value(
             "tls-cert", "file",
             """
-            A PEM certificate chain, which turns on TLS for HTTP and RESP. Reread on SIGHUP.
+            A PEM certificate chain, which turns on TLS for HTTP and RESP. Reread when it changes.
             """
         ) { $0.tlsCertificate = $1 },
         .value(
@@ -108,7 +108,7 @@ package enum ListenerSection: SettingSection {
             """
             A PEM file with a certificate chain and its key, which turns on \
             [TLS for the admin API and RESP](../operating/Deploying.md#certificates). For RESP it \
-            takes the place of `--tls-cert`. Reread on SIGHUP.
+            takes the place of `--tls-cert`. Reread when it changes.
             """
         ) { $0.clusterCertificate = $1 },
         .value(

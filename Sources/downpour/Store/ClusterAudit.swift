@@ -11,11 +11,13 @@ struct ClusterAudit {
     private struct Member: Sendable {
         let name: String
         let client: AdminClient
+        var isRunning = true
     }
 
     private let options: AdminOptions
     private let isFull: Bool
     private let own: String
+    private let isForwarded: Bool
     /// The node at `--admin` comes first.
     private let members: [Member]
 
@@ -26,9 +28,10 @@ struct ClusterAudit {
         let cluster = try answer.read()
         guard cluster.nodes.count >= fewestNodes else { return nil }
         let others = cluster.nodes.filter { $0.name != cluster.node }.map {
-            Member(name: $0.name, client: options.client.peer($0))
+            Member(name: $0.name, client: options.client.peer($0), isRunning: $0.state == "alive")
         }
         (self.options, self.isFull, own) = (options, isFull, cluster.node)
+        isForwarded = options.client.isForwarded(to: cluster)
         members = [Member(name: cluster.node, client: options.client)] + others
     }
 
@@ -37,13 +40,18 @@ struct ClusterAudit {
     /// - Returns: whether there is no difference.
     /// - Throws: `Exit.unreachable`, after the report, if the journal of a node is missing.
     func run(store: String?, redis: String?) async throws -> Bool {
+        let present = await reachable()
+        let isOutOfReach = try members.contains {
+            try ($0.isRunning && !present.contains($0.name))
+                || !options.client.maySendToken(to: $0.client)
+        }
+        if isForwarded, isOutOfReach, store == nil, redis == nil { return try await runOnNode() }
         try options.client.checkTokenPath(
             to: members.map(\.client), otherwise: "; or name every node with --data")
         let first = try await options.client.send(AuditCommand.endpoint(isFull: isFull))
         // 409: the nodes share a store, which no single journal can be compared with.
         let isShared = first.status == 409
         let store = isShared ? try await sharedStore(store) : nil
-        let present = await reachable()
         let missing = members.filter { !present.contains($0.name) }
         let found = members.filter { present.contains($0.name) }
         var document =
@@ -65,10 +73,24 @@ struct ClusterAudit {
         document["missingNodes"] = missing.map(\.name)
         if !missing.isEmpty { document["clean"] = false }
         try show(document)
+        return try result(isClean, missing: missing.map(\.name))
+    }
+
+    /// Has the node at `--admin` audit its cluster, since it reaches the others and the store.
+    private func runOnNode() async throws -> Bool {
+        let endpoint = AuditCommand.endpoint(isFull: isFull).with("cluster", true)
+        let answer = try await options.client.send(endpoint, timeoutSeconds: 3_660)
+        let report = try AuditCommand.checked(answer, of: options.client)
+        try show(report.object)
+        return try result(
+            report.integer("clean") == 1, missing: report["missingNodes"] as? [String] ?? [])
+    }
+
+    private func result(_ isClean: Bool, missing: [String]) throws -> Bool {
         guard !missing.isEmpty else { return isClean }
         Console.note(
             "downpour audit: incomplete, since the journal of "
-                + missing.map(\.name).joined(separator: ", ")
+                + missing.joined(separator: ", ")
                 + " is missing. Start the node, or name the data directory or admin URL of every "
                 + "node with --data")
         throw Exit.unreachable

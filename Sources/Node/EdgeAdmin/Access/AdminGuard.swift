@@ -88,10 +88,12 @@ struct AdminGuard<Context: RequestContext>: RouterMiddleware {
 
     /// The ticket with which another node may make this request, if any.
     private func ticket(for request: Hummingbird.Request) -> PeerTicket? {
+        guard request.header(AdminAPI.relayHeader) == nil else { return nil }
         if ClusterAuditor.needs(request) { return .audit }
-        return AdminPeers.Route(rawValue: request.uri.path).map {
-            .route($0.rawValue, node: options.name)
-        }
+        let path = request.uri.path
+        let isForPeers =
+            AdminPeers.Route(rawValue: path) != nil || AdminRelay<Context>.carries(path)
+        return isForPeers ? .route(path, node: options.name) : nil
     }
 
     /// True for a same-origin request to a loopback listener. `AdminResponder` has checked its `Host`,

@@ -7,6 +7,9 @@ import TopologyFiles
 
 /// The endpoints of the admin API that the command line calls.
 package enum AdminAPI {
+    /// Names the node that a request is meant for. See `AdminRelay`.
+    package static let relayHeader = "Downpour-Relay"
+
     // MARK: Status
 
     package static let health = Endpoint<Never, RawReply>(

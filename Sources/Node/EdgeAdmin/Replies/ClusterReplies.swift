@@ -18,6 +18,10 @@ package struct ClusterReply: ReplyRecord, Decodable {
         @OrNull package var epoch: UInt32?
         package var linked = false
         package var sidelined = false
+        /// True if it has joined, and the applied topology gives it no place.
+        package var unplaced: Bool?
+        /// Its host in the applied topology, if it runs on another.
+        package var appliedHost: String?
     }
 
     /// The shards whose copies are all on nodes that are down. They can neither serve nor move.

@@ -110,6 +110,17 @@ package struct NodeStatus: ReplyRecord, Decodable {
         @OrNull package var doneInMs: Int64?
     }
 
+    /// A certificate that the node depends on.
+    package struct Certificate: ReplyRecord, Decodable {
+        /// `cluster`, `authority`, `clients`, `database`, or `login` for `cert=` in the store's URL.
+        package var use = ""
+        /// The file, or the database server's address.
+        package var name = ""
+        package var endsMs: Int64?
+        /// Why the node rejects it.
+        package var error: String?
+    }
+
     package struct SharedSetting: ReplyRecord, Decodable {
         package var variable = ""
         package var value = ""
@@ -131,6 +142,7 @@ package struct NodeStatus: ReplyRecord, Decodable {
     /// Such as groups that wait for events which this node does not write.
     package var warnings: [String]?
     package var unfit: Unfit?
+    package var certificates: [Certificate]?
     /// The shards that this node's disk or memory keeps from taking new work.
     package var stopped: [ClusterReply.Stopped]?
     package var firstHand: FirstHand?

@@ -3,21 +3,24 @@ import EdgeTypes
 
 /// Nodes, their links and clocks, and the arbiter.
 extension Judge {
-    mutating func judgeMembers() {
+    mutating func judgeMembers(rejecting: Set<String>) {
         guard let cluster else { return }
         let members = cluster.nodes.sorted { $0.name < $1.name }
         let needed = max(cluster.protocolFloor, Int(ProtocolVersion.oldestPeer))
-        var down: [String] = []
+        var (down, old) = ([String](), [UInt16: [String]]())
         for member in members {
             if let version = member.protocol, version < needed {
-                add(
-                    .nodeRejected, of: [member.name],
-                    remedy: "start it with the other nodes' release, and without --protocol"
-                ) {
-                    "\($0) is rejected: it speaks protocol \(version), and the cluster needs \(needed)"
-                }
+                old[version, default: []].append(member.name)
             } else if member.state != "alive" {
                 down.append(member.name)
+            }
+        }
+        for (version, names) in old.sorted(by: { $0.key < $1.key }) {
+            add(
+                .nodeRejected, of: names,
+                remedy: "start it with the other nodes' release, and without --protocol"
+            ) {
+                "\($0) is rejected: it speaks protocol \(version), and the cluster needs \(needed)"
             }
         }
         add(
@@ -27,9 +30,17 @@ extension Judge {
         ) { "not running, or cut off: \($0)" }
         let running = members.filter { $0.state == "alive" }
         let replied = Set(nodes.map(\.name))
+        let unknown = running.map(\.name).filter { !replied.contains($0) }
         add(
-            .nodeUnasked, of: running.map(\.name).filter { !replied.contains($0) },
-            remedy: "check the node, and the firewalls and routes to its admin port"
+            .tokenRejected, of: unknown.filter(rejecting.contains),
+            remedy:
+                "if secrets are being replaced, let `live/install rotate` finish; otherwise give "
+                + "all nodes the same secrets with `live/install`"
+        ) { "the token is rejected by \($0), whose health is therefore unknown" }
+        add(
+            .nodeUnasked, of: unknown.filter { !rejecting.contains($0) },
+            remedy:
+                "check the node, its certificate, and the firewalls and routes to its admin port"
         ) { "no reply from the admin API of \($0), whose health is therefore unknown" }
         for ends in cluster.brokenLinks.map({ $0.sorted() }).sorted(by: { $0.listed < $1.listed }) {
             add(.linkBroken, of: ends, remedy: Unfitness.linkBroken.remedy) { _ in
@@ -54,11 +65,32 @@ extension Judge {
         }
     }
 
+    /// Compares what is applied with what runs.
+    mutating func judgeTopology() {
+        let running = (cluster?.nodes ?? []).filter { $0.state == "alive" }.sorted {
+            $0.name < $1.name
+        }
+        let apply = "run `live/install`, or `downpour topology apply` with "
+        add(
+            .nodeUnplaced, of: running.filter { $0.unplaced == true }.map(\.name),
+            remedy: apply + "a file that lists them. One that leaves them out removes them"
+        ) { "running without a place in the applied topology: \($0)" }
+        let moved = running.filter { $0.appliedHost != nil }
+        add(
+            .hostDiffers, of: moved.map(\.name),
+            details: moved.prefix(16).map {
+                "\($0.name) is at \($0.admin), and listed at \($0.appliedHost ?? "")"
+            },
+            remedy: apply + "the right hosts; then restart any node that has another, and export "
+                + "the balancers' lists again"
+        ) { "running on another host than the applied topology says: \($0)" }
+    }
+
     mutating func judgeNodes() {
-        for node in nodes {
-            guard let unfit = node.unfit else { continue }
-            add(.nodeUnfit, of: [node.name], reason: unfit.reason, remedy: unfit.remedy) {
-                "\($0) is unfit: \(unfit.cause)"
+        for (cause, group) in groups(by: { $0.unfit?.cause }) {
+            guard let unfit = group[0].unfit else { continue }
+            add(.nodeUnfit, of: group.map(\.name), reason: unfit.reason, remedy: unfit.remedy) {
+                "\($0) \(group.count == 1 ? "is" : "are") unfit: \(cause)"
             }
         }
         let removed = Set(cluster?.removed.map(\.name) ?? [])
@@ -88,7 +120,11 @@ extension Judge {
         {
             readings.append((cluster.node, own))
         }
-        let suspended = readings.filter { $0.state.state == "suspended" }
+        let suspended = readings.filter { name, state in
+            // The problem of the certificate says this.
+            state.state == "suspended"
+                && !(Self.isUntrusted(state.lastError) && nodes.contains { $0.name == name })
+        }
         let byReason = Dictionary(grouping: suspended) { $0.state.reason ?? "" }
         for (reason, group) in byReason.sorted(by: { $0.key < $1.key }) {
             add(

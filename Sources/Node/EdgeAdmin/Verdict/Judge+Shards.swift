@@ -66,10 +66,12 @@ extension Judge {
                 remedy: "stop no node; start those that are down, and wait for the copies",
                 count: count)
         }
+        let isUntrusted = nodes.contains { $0.untrustedStore != nil }
+        let repair = isUntrusted ? "repair the database's certificate" : "bring the database back"
         add(
             .shardsShort, "\(count) \(fewer)", reason: "store",
             details: ["\(awaiting) of them wait for the store, which needs a new copy's entries"],
-            remedy: accountRemedy ?? "stop no node, and bring the database back", count: count)
+            remedy: accountRemedy ?? "stop no node, and " + repair, count: count)
     }
 
     mutating func judgeLosses() {

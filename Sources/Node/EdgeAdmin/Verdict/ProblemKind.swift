@@ -7,6 +7,7 @@ package enum ProblemKind: String, CaseIterable, Sendable {
     case shardsFull = "shards_full"
     case usersLeftOut = "users_left_out"
     case walletsUnrepaired = "wallets_unrepaired"
+    case certificateInvalid = "certificate_invalid"
     case storeUnproved = "store_unproved"
     case storeIncomplete = "store_incomplete"
     case storeBlocked = "store_blocked"
@@ -22,8 +23,12 @@ package enum ProblemKind: String, CaseIterable, Sendable {
     case storeDown = "store_down"
     case unitsQuarantined = "units_quarantined"
     case nodeNotReady = "node_not_ready"
+    case hostDiffers = "host_differs"
+    case nodeUnplaced = "node_unplaced"
+    case tokenRejected = "token_rejected"
     case nodeUnasked = "node_unasked"
     case stopPrepared = "stop_prepared"
+    case certificateEnding = "certificate_ending"
 
     var severity: String {
         Self.allCases.prefix { $0 != .nodeRejected }.contains(self) ? "critical" : "warning"
@@ -47,7 +52,11 @@ package enum ProblemKind: String, CaseIterable, Sendable {
         case .nodeUnfit, .linkBroken: "some requests may be slow, or be rejected"
         case .shardsShort: "nothing yet, but one more failure may stop these shards"
         case .unitsQuarantined: "these units cannot be won or bought"
-        case .nodeUnasked: "unknown"
+        case .certificateInvalid: "new connections that need this certificate fail"
+        case .certificateEnding: "nothing yet, but new connections fail once it has ended"
+        case .hostDiffers: "balancers with an exported list send requests to the wrong machine"
+        case .nodeUnplaced: "nothing, but these nodes take no share of the load"
+        case .nodeUnasked, .tokenRejected: "unknown"
         case .stopPrepared: "nothing yet, but for two minutes a node that stops is not replaced"
         }
     }
@@ -65,7 +74,10 @@ package enum ProblemKind: String, CaseIterable, Sendable {
         case .storeBlocked, .storeDown: "the-database-is-down-or-behind"
         case .failoverSuspended: "failover-is-suspended"
         case .clockWrong: "a-clock-is-wrong"
-        case .nodeRejected, .nodeDown, .shardsShort, .nodeNotReady, .nodeUnasked: "a-node-is-down"
+        case .certificateInvalid, .certificateEnding: "a-certificate-ends"
+        case .hostDiffers, .nodeUnplaced: "the-topology-is-not-applied"
+        case .nodeRejected, .nodeDown, .shardsShort, .nodeNotReady, .nodeUnasked, .tokenRejected:
+            "a-node-is-down"
         }
     }
 }

@@ -31,14 +31,17 @@ extension Verdict {
     /// - Parameters:
     ///   - cluster: nil for a single node.
     ///   - nodes: the status of each node that has replied, in any order.
-    package init(cluster: ClusterReply?, nodes: [NodeStatus]) {
+    ///   - rejecting: the nodes that have rejected the token with which they were asked.
+    package init(cluster: ClusterReply?, nodes: [NodeStatus], rejecting: Set<String> = []) {
         var judge = Judge(cluster: cluster, nodes: nodes.sorted { $0.name < $1.name })
         judge.judgeShards()
         judge.judgeLosses()
-        judge.judgeMembers()
+        judge.judgeMembers(rejecting: rejecting)
+        judge.judgeTopology()
         judge.judgeNodes()
         judge.judgeArbiter()
         judge.judgeStore()
+        judge.judgeCertificates()
         problems = ProblemKind.allCases.flatMap { kind in
             judge.problems.filter { $0.kind == kind.rawValue }
         }
@@ -76,6 +79,15 @@ struct Judge {
         add(
             kind, summary(names.listed), reason: reason, details: details, remedy: remedy,
             subjects: names, count: count)
+    }
+
+    /// The nodes that have a fact, by its value, so that a problem of many nodes is added once.
+    func groups(by fact: (NodeStatus) -> String?) -> [(value: String, nodes: [NodeStatus])] {
+        var found: [String: [NodeStatus]] = [:]
+        for node in nodes {
+            if let value = fact(node) { found[value, default: []].append(node) }
+        }
+        return found.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
     func names(where isMeant: (NodeStatus) -> Bool) -> [String] {

@@ -75,18 +75,24 @@ actor VerdictWatch {
     }
 
     private func judge() async throws -> Verdict {
-        let calls = AdminPeers.running(runner).map { peer in
+        let peers = AdminPeers.running(runner)
+        let calls = peers.map { peer in
             Task<NodeStatus, any Error> {
                 try await AdminPeers(runner).get(.status, of: peer, timeoutMs: Self.statusTimeoutMs)
             }
         }
         var nodes = [try await AdminStatus.status(runner)]
-        for call in calls { if let status = try? await call.value { nodes.append(status) } }
+        var rejecting = Set<String>()
+        for (peer, call) in zip(peers, calls) {
+            do { nodes.append(try await call.value) } catch {
+                if (error as? AdminPeers.Failure)?.status == 401 { rejecting.insert(peer.name) }
+            }
+        }
         var cluster: ClusterReply?
         if let service = runner.cluster {
             cluster = try await AdminStatus.status(service, loops: runner.loops.count)
         }
-        return Verdict(cluster: cluster, nodes: nodes)
+        return Verdict(cluster: cluster, nodes: nodes, rejecting: rejecting)
     }
 }
 

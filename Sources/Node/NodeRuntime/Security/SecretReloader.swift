@@ -1,6 +1,7 @@
 import Authentication
 import EdgeBus
 import EdgeServer
+import EdgeStores
 import EdgeTypes
 import Logging
 import Synchronization
@@ -16,6 +17,9 @@ actor SecretReloader {
         var earlier: [(options: NodeOptions, replaced: ContinuousClock.Instant)] = []
     }
 
+    private static let watchInterval = Duration.seconds(2)
+    private static let readingsPerRetry = 30
+
     private let runner: NodeRunner
     private let overlap: Duration
     private var secrets: [Secret]
@@ -24,6 +28,22 @@ actor SecretReloader {
         self.runner = runner
         overlap = .milliseconds(runner.options.secretOverlapMs)
         secrets = runner.options.secretSources.map { Secret(source: $0, current: runner.options) }
+    }
+
+    /// Reloads after each change of the files, until the task is cancelled.
+    func follow(_ watched: WatchedFiles) async {
+        var (files, readings) = (watched, 0)
+        while !files.paths.isEmpty, (try? await Task.sleep(for: Self.watchInterval)) != nil {
+            guard
+                let contents = try? await BackgroundThread.run({ WatchedFiles.read(watched.paths) })
+            else { continue }
+            readings += 1
+            // A rejection can end without another change, as that of a certificate that is not valid yet.
+            let isRetry =
+                readings % Self.readingsPerRetry == 0 && files.isSteady(contents)
+                && runner.shared.rejectedReloads.load(ordering: .relaxed) > 0
+            if files.hasChanged(to: contents) || isRetry { reload() }
+        }
     }
 
     func reload() {

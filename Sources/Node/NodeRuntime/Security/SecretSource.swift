@@ -12,8 +12,8 @@ package struct SecretSource: Sendable {
 
     /// Without `_FILE`.
     let variable: String
-    private let path: String
-    private var text: String
+    let path: String
+    private(set) var text: String
     private let parse: @Sendable (String) throws -> NodeOptions
 
     /// - Parameter parse: makes options in which this secret has the given text.

@@ -8,7 +8,7 @@ import Sinks
 
 /// Checks of a node's secrets. No message quotes one.
 extension NodeOptions {
-    /// True if the secret comes from a file, so that SIGHUP may change it.
+    /// True if the secret comes from a file, so that it may change.
     package func mayReload(_ variable: String) -> Bool {
         secretSources.contains { $0.variable == variable }
     }

@@ -73,9 +73,9 @@ public struct NodeOptions: Sendable {
     package var isAdminOpen: Bool {
         adminToken == nil && adminReadToken == nil && adminEraseToken == nil && adminAccounts == nil
     }
-    /// The secrets that came from files, which SIGHUP rereads.
+    /// The secrets that came from files, which are reread when they change.
     package var secretSources: [SecretSource] = []
-    /// How long a secret stays valid after SIGHUP has replaced it.
+    /// How long a secret stays valid after it has been replaced.
     public var secretOverlapMs: Int64 = 600_000
     /// nil: `sqlite:` in the data directory.
     public var storeURL: String?

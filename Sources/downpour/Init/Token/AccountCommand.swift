@@ -8,7 +8,7 @@ package struct AccountCommand: ParsableCommand {
         commandName: "account", abstract: "Print the line of a person's account for the console.",
         discussion: """
             Reads the password from the terminal or the standard input. Add the line to the file \
-            that DOWNPOUR_ADMIN_ACCOUNTS_FILE names, and send the nodes SIGHUP.
+            that DOWNPOUR_ADMIN_ACCOUNTS_FILE names, on every node.
             """)
     private static let shortestPassword = 12
 

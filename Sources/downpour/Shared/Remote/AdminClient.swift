@@ -10,6 +10,8 @@ import Synchronization
 package struct AdminClient: Sendable {
     /// Without a slash at its end.
     package let base: String
+    /// The node to which the one at `base` passes the requests on.
+    package var relayedTo: String?
 
     /// By list of addresses: the one that was chosen.
     private static let chosen = Mutex<[String: String]>([:])
@@ -164,6 +166,7 @@ package struct AdminClient: Sendable {
             url(endpoint), timeoutSeconds: timeoutSeconds ?? endpoint.timeoutSeconds)
         request.method = endpoint.method
         request.headers.append(("X-Actor", NSUserName()))
+        if let relayedTo { request.headers.append((AdminAPI.relayHeader, relayedTo)) }
         request.body = body.map(Array.init)
         if body != nil { request.headers.append(("Content-Type", "application/json")) }
         return request
@@ -194,7 +197,7 @@ package struct AdminClient: Sendable {
     }
 
     /// True if the operator has said that the cluster has no TLS, with the nodes' own variable.
-    private static let allowsClearText = ["off", "false", "no", "0"].contains(
+    static let allowsClearText = ["off", "false", "no", "0"].contains(
         ProcessInfo.processInfo.environment["DOWNPOUR_CLUSTER_TLS"]?.lowercased() ?? "")
 
     private static func clearTextProblem(_ url: URL) -> String? {

@@ -10,7 +10,10 @@ struct BackupPeer: Sendable {
     let name: String?
     let client: AdminClient
 
-    var label: String { name.map { "node \($0) at \(client.base)" } ?? client.base }
+    var label: String {
+        name.map { "node \($0) \(client.relayedTo == nil ? "at" : "through") \(client.base)" }
+            ?? client.base
+    }
 
     /// The body of a successful reply.
     func call<Body, Reply>(
@@ -82,29 +85,35 @@ struct BackupPeers {
         if let unknown = overrides.keys.sorted().first(where: { !names.contains($0) }) {
             throw BackupFailure("--peer: the cluster has no node \(unknown)", ExitCode(64))
         }
-        var others: [BackupPeer] = []
-        for node in nodes where node.name != own {
-            let client = overrides[node.name].map(AdminClient.init) ?? first.peer(node)
-            let peer = BackupPeer(name: node.name, client: client)
-            if overrides[node.name] == nil { try Self.checkTokenPath(from: first, to: peer) }
-            others.append(peer)
+        let mayRelay = cluster.map(first.isForwarded) ?? false
+        let others = nodes.filter { $0.name != own }
+        let searches = others.map { node in
+            Task { try await Self.reach(node, from: first, at: overrides[node.name], mayRelay) }
         }
-        let replies = try await BackupPeer.all(others) {
-            try await $0.client.replies(withinSeconds: 5)
-        }
-        for (peer, hasReplied) in zip(others, replies) {
-            if hasReplied { present.append(peer) } else { absent.append(peer.name ?? "") }
+        for (node, search) in zip(others, searches) {
+            if let peer = try await search.value {
+                present.append(peer)
+            } else {
+                absent.append(node.name)
+            }
         }
     }
 
-    /// An operator who reaches the cluster on loopback, as through a tunnel, has not agreed to send
-    /// the token and the data over the network unencrypted.
-    private static func checkTokenPath(from first: AdminClient, to peer: BackupPeer) throws {
-        guard try Secret.read("ADMIN_TOKEN") != nil, first.isPrivate, !peer.client.isPrivate
-        else { return }
+    /// Nil if the node does not reply, neither at its own address nor through the first node.
+    private static func reach(
+        _ node: ClusterReply.Member, from first: AdminClient, at override: String?, _ mayRelay: Bool
+    ) async throws -> BackupPeer? {
+        let direct = BackupPeer(
+            name: node.name, client: override.map(AdminClient.init) ?? first.peer(node))
+        let isAllowed = try override != nil || first.maySendToken(to: direct.client)
+        if isAllowed, try await direct.client.replies(withinSeconds: 5) { return direct }
+        if mayRelay, override == nil, let client = await first.relay(to: node) {
+            return BackupPeer(name: node.name, client: client)
+        }
+        guard !isAllowed, node.state == "alive" else { return nil }
         throw BackupFailure(
-            "DOWNPOUR_ADMIN_TOKEN would go to \(peer.label) without TLS. To allow that, use "
-                + "--admin \(peer.client.base); or give each node's URL with --peer",
+            "DOWNPOUR_ADMIN_TOKEN would go to \(direct.label) without TLS. To allow that, use "
+                + "--admin \(direct.client.base); or give each node's URL with --peer",
             Exit.configuration)
     }
 }
