@@ -151,7 +151,7 @@ enum StarterFiles {
     /// It has no account yet, since each person chooses a password.
     private static let accounts = """
         # The staff's accounts, one a line. Each person runs a command like these, which asks for a
-        # password. The nodes reread their copies of this file when they change.
+        # password. Then send the nodes SIGHUP.
         #
         #   downpour account lin --roles campaigns --wallets platform:promotions --refunds platform:orders --limit ¥2000 >> accounts.txt
         #   downpour account fay --roles finance --limit ¥20000 >> accounts.txt
