@@ -63,10 +63,10 @@ def test_each_alert_passes_its_test_and_has_advice_in_the_manual(run_tool):
     files = sorted(FOLDER.glob("*.test.yaml"))
     run_tool("promtool", "test", "rules", *files, timeout=300)
     tests = [test for file in files for test in yaml.safe_load(file.read_text())["tests"]]
-    page = (ROOT / "Sources/Manual/operating/Monitoring.md").read_text()
+    page = (ROOT / "Sources/Manual/operating/MonitoringChinese.md").read_text()
     names = [rule["alert"] for group in GROUPS for rule in group["rules"]]
     assert sorted(test["name"] for test in tests) == sorted(names)
-    assert re.findall(r"^\| `(Downpour\w+)`", page, re.MULTILINE) == names
+    assert sorted(re.findall(r"`(Downpour\w+)`", page)) == sorted(names)
 
 
 def test_alerts_with_short_ranges_fire_with_one_scrape_a_minute(run_tool, directory):
@@ -95,7 +95,7 @@ def test_each_alert_and_each_problem_links_to_a_section_of_the_manual(shared):
         page = (ROOT / "Sources/Manual" / link.path[1:]).with_suffix(".md").read_text()
         headings = re.findall(r"^#+ (.*)", page.lower(), re.MULTILINE)
         anchors = [re.sub(r"[^\w -]", "", one).replace(" ", "-") for one in headings]
-        assert link.fragment in ["", *anchors], link
+        assert link.fragment in ["", *anchors] and "Monitoring" not in link.path, link
 
 
 def test_every_query_returns_series_from_a_real_cluster(request, directory, make_node, join):

@@ -69,7 +69,7 @@ tests:
         eval_time: 35m
         exp_alerts:
           - exp_labels: {severity: warning, job: third}
-            exp_annotations: {summary: "Nodes differ in a setting that must be equal; cluster status names it.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Nodes differ in a setting that must be equal; cluster status names it.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#settings-or-credentials-differ"}
 
   - name: DownpourDiskSlow
     interval: 30s
@@ -88,7 +88,7 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2}
-            exp_annotations: {summary: "Syncs on n2 take over 100 ms.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Syncs on n2 take over 100 ms.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#replies-are-slow"}
 
   # The reason changes after 30 s, which must not start the minute again.
   - name: DownpourRequestsTimeOut
@@ -104,7 +104,7 @@ tests:
         eval_time: 4m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2}
-            exp_annotations: {summary: "Requests to n2 run out of time.", runbook_url: "http://127.0.0.1:8000/reference/Errors.html#deadlines"}
+            exp_annotations: {summary: "Requests to n2 run out of time.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#replies-are-slow"}
 
   - name: DownpourStoreLogGrows
     interval: 1m
@@ -198,7 +198,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: critical, job: downpour, instance: n2, limit: certificate}
-            exp_annotations: {summary: "n2 has used over 95 % of its limit certificate.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "n2 has used over 95 % of its limit certificate.", runbook_url: "http://127.0.0.1:8000/reference/Metrics.html#limits-memory-and-disk"}
 
   - name: DownpourMemoryFull
     interval: 30s
@@ -212,7 +212,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: critical, job: downpour, instance: n2}
-            exp_annotations: {summary: "n2 rejects new work for lack of memory.", runbook_url: "http://127.0.0.1:8000/reference/Limits.html#memory"}
+            exp_annotations: {summary: "n2 rejects new work for lack of memory.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#a-node-is-unfit"}
 
   - name: DownpourReloadRejected
     interval: 30s
@@ -249,7 +249,7 @@ tests:
         eval_time: 4m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2, command: rain.grab}
-            exp_annotations: {summary: "Over 1 % of rain.grab on n2 take more than 250 ms.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Over 1 % of rain.grab on n2 take more than 250 ms.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#replies-are-slow"}
 
   - name: DownpourShedding
     interval: 15s
@@ -289,7 +289,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2}
             exp_annotations:
-              runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+              runbook_url: "http://127.0.0.1:8000/concepts/Overload.html#when-a-node-is-overloaded"
               summary: "n2 keeps shedding chat, likes and reads."
 
   - name: DownpourLongWait
@@ -309,7 +309,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2}
             exp_annotations:
-              runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+              runbook_url: "http://127.0.0.1:8000/concepts/Overload.html#when-a-node-is-overloaded"
               summary: "Clients keep waiting over 500 ms for their turn on n2."
               description: "Check that the node has its cores to itself, and add cores or nodes. A higher --max-wait only makes the wait longer."
 
@@ -357,7 +357,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2}
-            exp_annotations: {summary: "n2 holds over 90 % of the connections that it accepts.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "n2 holds over 90 % of the connections that it accepts.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#a-node-is-overloaded"}
 
   - name: DownpourFailedLogins
     interval: 30s
@@ -372,7 +372,7 @@ tests:
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2, listener: resp}
-            exp_annotations: {summary: "n2 keeps getting wrong credentials on its resp listener.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "n2 keeps getting wrong credentials on its resp listener.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#settings-or-credentials-differ"}
 
   - name: DownpourStoreBehind
     interval: 30s
@@ -402,7 +402,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2, target: store}
-            exp_annotations: {summary: "n2 has paused its calls to store.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "n2 has paused its calls to store.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#events-are-stuck"}
 
   - name: DownpourGroupBehind
     interval: 30s
@@ -432,7 +432,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, group: shipping}
-            exp_annotations: {summary: "Some events of the consumer group shipping have become dead letters.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Some events of the consumer group shipping have become dead letters.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#events-are-stuck"}
 
   - name: DownpourGroupsUnmeasured
     interval: 30s
@@ -447,7 +447,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour}
-            exp_annotations: {summary: "No node can read how far the consumer groups are behind.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "No node can read how far the consumer groups are behind.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#events-are-stuck"}
 
   - name: DownpourSinkBehind
     interval: 30s
@@ -462,7 +462,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, sink: kafka}
-            exp_annotations: {summary: "Events for kafka have waited for over five minutes.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Events for kafka have waited for over five minutes.", runbook_url: "http://127.0.0.1:8000/guides/EventSinks.html#failures"}
 
   - name: DownpourSinkDeadLetters
     interval: 30s
@@ -521,7 +521,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, instance: n2}
-            exp_annotations: {summary: "Chat that n2 accepted is missing from the history.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Chat that n2 accepted is missing from the history.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#a-disk-is-full"}
 
   - name: DownpourMoneyStuckInTransit
     interval: 30s
@@ -602,7 +602,7 @@ tests:
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: critical, job: downpour}
-            exp_annotations: {summary: "Calls to a payment provider fail.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Calls to a payment provider fail.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"}
 
   - name: DownpourProviderRejectsAccount
     interval: 30s
@@ -634,7 +634,7 @@ tests:
         eval_time: 17m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour}
-            exp_annotations: {summary: "Notifications of a payment provider are rejected.", runbook_url: "http://127.0.0.1:8000/guides/Payments.html#providers"}
+            exp_annotations: {summary: "Notifications of a payment provider are rejected.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"}
 
   - name: DownpourProviderThrottles
     interval: 1m
@@ -649,7 +649,7 @@ tests:
         eval_time: 65m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour}
-            exp_annotations: {summary: "A payment provider has rejected calls as too frequent for an hour.", runbook_url: "http://127.0.0.1:8000/guides/Payments.html#the-providers-pace"}
+            exp_annotations: {summary: "A payment provider has rejected calls as too frequent for an hour.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"}
 
   - name: DownpourPayoutsSlow
     interval: 30s
@@ -666,9 +666,9 @@ tests:
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, provider: ali}
-            exp_annotations: {summary: "Payouts are paused, or will take more than six hours.", runbook_url: "http://127.0.0.1:8000/guides/Payouts.html#how-long-it-takes"}
+            exp_annotations: {summary: "Payouts are paused, or will take more than six hours.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"}
           - exp_labels: {severity: warning, job: downpour, provider: wx}
-            exp_annotations: {summary: "Payouts are paused, or will take more than six hours.", runbook_url: "http://127.0.0.1:8000/guides/Payouts.html#how-long-it-takes"}
+            exp_annotations: {summary: "Payouts are paused, or will take more than six hours.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"}
 
   - name: DownpourTradesBacklog
     interval: 30s
@@ -683,7 +683,7 @@ tests:
         eval_time: 12m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour}
-            exp_annotations: {summary: "Pending trades wait for a query of their provider.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Pending trades wait for a query of their provider.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"}
 
   - name: DownpourShopCutOff
     interval: 30s
@@ -698,7 +698,7 @@ tests:
         eval_time: 4m
         exp_alerts:
           - exp_labels: {severity: critical, job: market, instance: m1, part: edge}
-            exp_annotations: {summary: "A copy of the market does not reach the edge.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "A copy of the market does not reach the edge.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#the-shop-or-its-streams-fail"}
 
   - name: DownpourShopJobsFailing
     interval: 1m
@@ -743,7 +743,7 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: critical, job: market, instance: m1, part: streams}
-            exp_annotations: {summary: "A copy of the market does not reach the streaming server.", runbook_url: "http://127.0.0.1:8000/guides/Shop/Streaming.html#monitoring"}
+            exp_annotations: {summary: "A copy of the market does not reach the streaming server.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#the-shop-or-its-streams-fail"}
 
   - name: DownpourStreamsUnconverted
     interval: 30s
@@ -756,7 +756,7 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: warning, job: market}
-            exp_annotations: {summary: "Streams arrive but have no WebRTC.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "Streams arrive but have no WebRTC.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#the-shop-or-its-streams-fail"}
 
   - name: DownpourStreamsAtLimit
     interval: 30s
@@ -771,4 +771,4 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: warning, job: market}
-            exp_annotations: {summary: "The streaming server takes no further stream.", runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"}
+            exp_annotations: {summary: "The streaming server takes no further stream.", runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#the-shop-or-its-streams-fail"}

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. The manual's page Monitoring.md says what to do about each.
+# Alert rules for Prometheus. Each links to the manual's section that says what to do.
 # The links expect the manual at http://127.0.0.1:8000/; replace that with your copy's address.
 # After a change: promtool test rules *.test.yaml
 groups:
@@ -35,7 +35,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Nodes differ in a setting that must be equal; cluster status names it."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#settings-or-credentials-differ"
 
       - alert: DownpourDiskSlow
         expr: rate(downpour_journal_sync_seconds_sum[2m]) / rate(downpour_journal_sync_seconds_count[2m]) > 0.1
@@ -43,14 +43,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Syncs on {{ $labels.instance }} take over 100 ms."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#replies-are-slow"
 
       - alert: DownpourRequestsTimeOut
         expr: sum by (job, instance) (increase(downpour_request_timeouts_total[5m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "Requests to {{ $labels.instance }} run out of time."
-          runbook_url: "http://127.0.0.1:8000/reference/Errors.html#deadlines"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#replies-are-slow"
 
       - alert: DownpourStoreLogGrows
         expr: downpour_store_log_held > 0
@@ -100,14 +100,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has used over 95 % of its limit {{ $labels.limit }}."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/reference/Metrics.html#limits-memory-and-disk"
 
       - alert: DownpourMemoryFull
         expr: max_over_time(downpour_memory_full[2m]) == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects new work for lack of memory."
-          runbook_url: "http://127.0.0.1:8000/reference/Limits.html#memory"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#a-node-is-unfit"
 
       - alert: DownpourReloadRejected
         expr: downpour_reload_rejected > 0
@@ -127,7 +127,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Over 1 % of {{ $labels.command }} on {{ $labels.instance }} take more than 250 ms."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#replies-are-slow"
 
       # One burst, such as the start of a rain, shows in these three for a minute, and fires none.
       - alert: DownpourShedding
@@ -153,7 +153,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps shedding chat, likes and reads."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/concepts/Overload.html#when-a-node-is-overloaded"
 
       - alert: DownpourLongWait
         expr: max by (job, instance) (downpour_admission_wait_seconds{lane!="phones_low"}) > 0.5
@@ -161,7 +161,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Clients keep waiting over 500 ms for their turn on {{ $labels.instance }}."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/concepts/Overload.html#when-a-node-is-overloaded"
           description: "Check that the node has its cores to itself, and add cores or nodes. A higher --max-wait only makes the wait longer."
 
       - alert: DownpourManyErrors
@@ -182,7 +182,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} holds over 90 % of the connections that it accepts."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#a-node-is-overloaded"
 
       - alert: DownpourFailedLogins
         expr: rate(downpour_auth_failures_total[5m]) > 0.1
@@ -190,7 +190,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps getting wrong credentials on its {{ $labels.listener }} listener."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#settings-or-credentials-differ"
 
       - alert: DownpourStoreBehind
         expr: downpour_store_lag_seconds > 60
@@ -206,7 +206,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has paused its calls to {{ $labels.target }}."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#events-are-stuck"
 
       - alert: DownpourSinkBehind
         expr: max by (job, sink) (downpour_sink_lag_seconds) > 300
@@ -214,7 +214,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Events for {{ $labels.sink }} have waited for over five minutes."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/guides/EventSinks.html#failures"
 
       - alert: DownpourSinkDeadLetters
         expr: max by (job, sink) (downpour_sink_dead_letters) > 0
@@ -238,7 +238,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Some events of the consumer group {{ $labels.group }} have become dead letters."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#events-are-stuck"
 
       - alert: DownpourGroupsUnmeasured
         expr: max by (job) (downpour_groups_measured) == 0
@@ -246,7 +246,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No node can read how far the consumer groups are behind."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#events-are-stuck"
 
       - alert: DownpourRedisDown
         expr: downpour_redis_connected == 0
@@ -269,7 +269,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Chat that {{ $labels.instance }} accepted is missing from the history."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#a-disk-is-full"
 
       - alert: DownpourMoneyStuckInTransit
         expr: max by (job) (downpour_wallet_transit_age_seconds) > 60
@@ -314,7 +314,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Calls to a payment provider fail."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"
 
       - alert: DownpourProviderRejectsAccount
         expr: sum by (job) (downpour_provider_rejected_products) > 0
@@ -330,7 +330,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Notifications of a payment provider are rejected."
-          runbook_url: "http://127.0.0.1:8000/guides/Payments.html#providers"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"
 
       - alert: DownpourProviderThrottles
         expr: sum by (job) (increase(downpour_provider_throttled_total[10m])) > 0
@@ -338,7 +338,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A payment provider has rejected calls as too frequent for an hour."
-          runbook_url: "http://127.0.0.1:8000/guides/Payments.html#the-providers-pace"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"
 
       - alert: DownpourPayoutsSlow
         expr: >-
@@ -348,7 +348,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Payouts are paused, or will take more than six hours."
-          runbook_url: "http://127.0.0.1:8000/guides/Payouts.html#how-long-it-takes"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"
 
       - alert: DownpourTradesBacklog
         expr: sum by (job) (downpour_trades_due) > 1000
@@ -356,7 +356,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Pending trades wait for a query of their provider."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#payments-are-stuck"
 
   - name: downpour-market
     rules:
@@ -366,7 +366,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A copy of the market does not reach the {{ $labels.part }}."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#the-shop-or-its-streams-fail"
 
       - alert: DownpourShopJobsFailing
         expr: max by (job, kind) (downpour_market_jobs_failing) > 0
@@ -401,7 +401,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A copy of the market does not reach the streaming server."
-          runbook_url: "http://127.0.0.1:8000/guides/Shop/Streaming.html#monitoring"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#the-shop-or-its-streams-fail"
 
       - alert: DownpourStreamsUnconverted
         expr: max by (job) (downpour_market_streams_unconverted) > 0
@@ -409,7 +409,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Streams arrive but have no WebRTC."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#the-shop-or-its-streams-fail"
 
       - alert: DownpourStreamsAtLimit
         expr: max by (job) (downpour_market_streams{state="live"}) >= max by (job) (downpour_market_streams_limit)
@@ -417,4 +417,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The streaming server takes no further stream."
-          runbook_url: "http://127.0.0.1:8000/operating/Monitoring.html#alerts"
+          runbook_url: "http://127.0.0.1:8000/operating/Runbook.html#the-shop-or-its-streams-fail"
