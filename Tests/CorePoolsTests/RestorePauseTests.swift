@@ -3,6 +3,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Pools
+import Procedures
 import Testing
 
 @testable import CoreTestSupport

@@ -93,7 +93,7 @@ struct VerdictTests {
         "a certificate is a problem from 30 days before its end, once for all nodes",
         arguments: ["cluster", "authority", "clients", "database", "login"],
         [(31, []), (29, ["certificate_ending"]), (-1, ["certificate_invalid"])]
-            as [(Int64, [String])])
+            as [(days: Int64, kinds: [String])])
     func certificates(use: String, row: (days: Int64, kinds: [String])) {
         var world = World()
         let nowMs: Int64 = 1_800_000_000_000

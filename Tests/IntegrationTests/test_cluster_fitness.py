@@ -102,7 +102,7 @@ def test_a_node_with_a_full_disk_transfers_its_shards_and_a_draw_ends(make_clust
 @pytest.mark.long
 def test_nodes_that_are_all_full_get_their_copies_and_stay_in_the_balancer(make_cluster):
     cluster = make_cluster(DOWNPOUR_MAX_MEMORY="1MiB").start()
-    says(cluster, "n1", "n1 is unfit", "n4 is unfit: it has reached --max-memory")
+    says(cluster, "n1", "each of n1, n2, n3, n4 is unfit: it has reached --max-memory")
     says(cluster, "n1", "64 of 64 shards", "FULL", "make room on n1, n2, n3, n4")
     assert serving(cluster) == cluster.names
 

@@ -131,7 +131,7 @@ def test_a_node_that_has_another_token_is_said_to_reject_it(directory, make_node
 
 
 @pytest.mark.long
-def test_the_databases_certificate_is_named_once_and_stops_no_restart(request, directory, make_node):
+def test_a_databases_certificate_is_named_once_and_stops_no_restart(request, directory, make_node):
     files = make_certificates(directory, days=10)
     maria = MariaDB(directory / "maria", free_ports(1)[0],
                     options=[f"--ssl-cert={files.cert}", f"--ssl-key={files.key}"])

@@ -90,7 +90,7 @@ extension Judge {
         for (cause, group) in groups(by: { $0.unfit?.cause }) {
             guard let unfit = group[0].unfit else { continue }
             add(.nodeUnfit, of: group.map(\.name), reason: unfit.reason, remedy: unfit.remedy) {
-                "\($0) \(group.count == 1 ? "is" : "are") unfit: \(cause)"
+                "\(group.count == 1 ? "" : "each of ")\($0) is unfit: \(cause)"
             }
         }
         let removed = Set(cluster?.removed.map(\.name) ?? [])

@@ -17,7 +17,7 @@ extension Judge {
                 .storeBlocked, of: group.map(\.name),
                 remedy: (Self.isDenial(error) ? accountRemedy : nil)
                     ?? "repair what the error names"
-            ) { "\($0) \(group.count == 1 ? "writes" : "write") no rows: \(error)" }
+            ) { "\(group.count == 1 ? "" : "each of ")\($0) writes no rows: \(error)" }
         }
         for (error, group) in groups(by: {
             isCutOff($0) ? failure($0)?.error ?? "the store fails" : nil
@@ -26,7 +26,7 @@ extension Judge {
                 .storeBlocked, of: group.map(\.name), reason: "route",
                 remedy: "other nodes reach the store, so check the database's max_connections, "
                     + "and this node's route to it"
-            ) { "\($0) \(group.count == 1 ? "writes" : "write") no rows: \(error)" }
+            ) { "\(group.count == 1 ? "" : "each of ")\($0) writes no rows: \(error)" }
         }
         let down = nodes.filter {
             $0.blockage?.error == nil && !isCutOff($0) && failure($0)?.state ?? "closed" != "closed"
