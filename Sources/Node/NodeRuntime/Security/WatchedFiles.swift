@@ -1,3 +1,4 @@
+import CDispatch  // The compiler finds the members of `stat` there.
 import Glibc
 import TextFiles
 
