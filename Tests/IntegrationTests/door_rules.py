@@ -477,7 +477,7 @@ WITHOUT_RULES = {
         RATE.TAKE EVENTS.ACK EVENTS.DROP EVENTS.EXTEND EVENTS.NACK EVENTS.READ EVENTS.SET""",
     "only a phone's socket has it": """dm.send dm.history dm.block dm.unblock inbox.ack follow
         unfollow room.like""",
-    "only the admin API has it, and the command line calls that": """postShowsIdPause
+    "only the admin API has it, and the command line calls that": """postShowsIdPause postNames
         postRainsIdTitle postStockIdTitle postPrizesSet postProvidersRetry postApprovalsIdApprove
         postApprovalsIdReject postApprovalsIdRun postSession postSessionEnd postUserDataErase
         postUserDataExport postSinksSinkEventsIdDiscard postSinksSinkEventsIdReplay

@@ -93,6 +93,8 @@ def history(api, send):
         api.listed(f"getTitles{family}", "titles", ids=pool)
         api(f"get{family}IdDefinition", id=pool)
         api.listed(f"getSearch{family}", "ids")
+    api("postNames", users={"bob": "老白"}, stock={"s": "龙井"})
+    assert api("getNames", users="nobody,bob")["names"] == ["", "老白"]
     send("WALLET.TRANSFER", **{"from": "external:bank"}, to="merchant:7", fen=1, request="listed")
     api.listed("getSearchWallets", "wallets")
     send("GROUP.SET", name="listed", wins=1)

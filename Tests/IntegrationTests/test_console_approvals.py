@@ -169,6 +169,11 @@ def test_a_manager_refunds_without_spending_and_keeps_to_her_campaigns(start_nod
 
     assert [erasing("GET", "status"), erasing("POST", "user-data/export")] == [403, 403]
     assert erasing("POST", "user-data/erase") == 200
+    assert erasing("GET", "names") == 403
+    named = node.request("POST", "/v1/names", {"Authorization": f"Bearer {ERASE}"},
+                         {"users": {"9": "Lin"}}, listener="admin")
+    assert named.status == 200 and lin("names?users=9")["names"] == ["Lin"]
+    assert erasing("POST", "user-data/erase") == 200 and lin("names?users=9")["names"] == [""]
 
 
 @pytest.mark.long

@@ -298,6 +298,8 @@ def history(ask: Asker) -> None:
         ask(f"getTitles{family}", ids="typo~", until=has("titles"))
         ask(f"get{family}IdDefinition", id="typo~")
         ask(f"getSearch{family}", until=has("ids"))
+    ask("postNames", stock={"unsold": "龙井"})
+    ask("getNames", users="bob~")
     ask("rainReplace", id="typo~", amount=500)
     ask("stockReplace", id="typo~", units=4)
     ask("GROUP.SET", name="listed~", wins=1)

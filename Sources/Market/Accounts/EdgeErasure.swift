@@ -1,13 +1,8 @@
 import DownpourClient
-import Foundation
-import HTTPCalls
 
 /// Has the edge erase a deleted account's messages, and its id in the books.
 struct EdgeErasure: Sendable {
     static let forfeitWallet = "platform:forfeited"
-
-    /// The nodes' token that allows nothing else. `EDGE_ADMIN_TOKEN` takes its place if it is set.
-    static let tokenVariable = "DOWNPOUR_ADMIN_ERASE_TOKEN"
 
     private static let job = "erase-user"
     private static let forfeitJob = "forfeit"
@@ -16,29 +11,11 @@ struct EdgeErasure: Sendable {
         batch: 1, leaseMs: MarketClock.hourMs, backoffMs: 60_000...MarketClock.dayMs)
 
     private let platform: Platform
-    private let admin: (url: String, token: String)
-    private let curl: Curl
+    private let admin: EdgeAdminAPI
 
     init(_ platform: Platform) throws {
         self.platform = platform
-        // A proxy could read the token.
-        curl = Curl(
-            "the edge's admin API", connections: 1, usesProxy: false,
-            authorities: try platform.settings.text("EDGE_CA"))
-        let url = try platform.settings.serverURL("EDGE_ADMIN_URL") ?? ""
-        guard url.hasPrefix("http://") || url.hasPrefix("https://") else {
-            throw SettingError(
-                "EDGE_ADMIN_URL",
-                "must name a node's admin API, like https://10.0.0.11:7603, so that deleted "
-                    + "accounts' messages are erased")
-        }
-        let own = try platform.settings.text("EDGE_ADMIN_TOKEN")
-        guard let token = try own ?? platform.settings.variable(Self.tokenVariable), !token.isEmpty
-        else {
-            throw SettingError(
-                variable: Self.tokenVariable, "is not set; give it the value that the nodes have")
-        }
-        admin = (url.hasSuffix("/") ? String(url.dropLast()) : url, token)
+        admin = try EdgeAdminAPI(platform.settings)
     }
 
     func register(in registry: inout Registry) {
@@ -72,10 +49,8 @@ struct EdgeErasure: Sendable {
 
     private func erase(_ user: String) async throws {
         let body = ["user": user, "merchant": Deposits.wallet(ofSeller: Int64(user) ?? 0)]
-        let reply = try await curl.http(
-            "POST", admin.url + "/v1/user-data/erase", body: JSONEncoder().encode(body),
-            headers: ["Authorization: Bearer \(admin.token)", "X-Actor: market"],
-            timeoutMs: Int(MarketClock.hourMs))
+        let reply = try await admin.post(
+            "/v1/user-data/erase", body, actor: "market", timeoutMs: Int(MarketClock.hourMs))
         guard reply.status == 200 else {
             let words = String(decoding: reply.body.prefix(400), as: UTF8.self)
             throw Unavailable("the edge's erasure", "status \(reply.status): \(words)")

@@ -89,6 +89,8 @@ struct Operations: Sendable {
         {
             page.add(count)
         }
+        page.begin("names_waiting", "gauge", "Names that this copy has yet to send to the console.")
+        page.add(Int64(platform.consoleNames.count))
         page.begin("photos_limit", "gauge", "Uploads are rejected at this number of photos.")
         page.add(maxPhotos)
         page.begin("sms_sent", "gauge", "Text messages of all copies in the last 24 hours.")

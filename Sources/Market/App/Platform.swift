@@ -22,6 +22,7 @@ final class Platform: Sendable {
     let log: Logger
     let census: Census
     let requests = RequestMetrics()
+    let consoleNames = ConsoleNames()
     /// The kinds of jobs that have a handler.
     let jobKinds = Mutex<[String]>([])
     let logsRequests: Bool

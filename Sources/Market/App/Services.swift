@@ -58,6 +58,7 @@ enum Services {
         Approvals(platform: platform).register(in: &registry)
         try Products(platform).register(in: &registry)
         Sales(platform).register(in: &registry)
+        try platform.consoleNames.register(in: &registry)
         ProductReviews(platform: platform).register(in: &registry)
         Sellers(platform: platform).register(in: &registry)
         Addresses(platform: platform).register(in: &registry)

@@ -84,7 +84,7 @@ struct Settings: Sendable {
     var placeholders: [String] {
         let marks =
             /(?:^|[^a-z])(?:replace|change)[-_ ]?(?:me|this|it)(?:$|[^a-z])|placeholder|your[-_ ]?(?:secret|password|token|key)|\$\{\w+\}|\{\{[\w .]+\}\}|<[\w .\-]+>/
-        let shared = ["DOWNPOUR_TOKEN_KEY", EdgeErasure.tokenVariable]
+        let shared = ["DOWNPOUR_TOKEN_KEY", EdgeAdminAPI.tokenVariable]
         return (shared + Self.names.map { Self.prefix + $0 }).sorted().filter {
             (try? variable($0))?.lowercased().contains(marks) ?? false
         }

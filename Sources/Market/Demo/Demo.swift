@@ -67,7 +67,7 @@ struct Demo: AsyncParsableCommand {
                 Settings.prefix + "SEARCH_URL": "sqlite:" + searchPath,
                 Settings.prefix + "EDGE": listeners.resp,
                 Settings.prefix + "EDGE_ADMIN_URL": "http://\(listeners.admin)",
-                EdgeErasure.tokenVariable: DemoSecrets.eraseToken,
+                EdgeAdminAPI.tokenVariable: DemoSecrets.eraseToken,
                 Settings.prefix + "EDGE_PASSWORD": secrets.edgePassword,
                 Settings.prefix + "EDGE_PUBLIC_URL": "ws://\(listeners.http)/v1/ws",
                 Settings.prefix + "PAYMENT_PROVIDERS": "demo",

@@ -36,7 +36,7 @@ struct DemoNode: Sendable {
                 "DOWNPOUR_TOKEN_KEY": secrets.tokenKey,
                 "DOWNPOUR_RESP_USERS": "default:\(secrets.edgePassword):operator",
                 "DOWNPOUR_ADMIN_TOKEN": secrets.adminToken,
-                EdgeErasure.tokenVariable: DemoSecrets.eraseToken,
+                EdgeAdminAPI.tokenVariable: DemoSecrets.eraseToken,
                 "DOWNPOUR_PAYMENT_PROVIDERS":
                     #"{"demo":{"format":"demo","url":"http://\#(authority(publicHost))"}}"#,
             ],

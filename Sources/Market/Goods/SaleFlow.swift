@@ -51,6 +51,7 @@ struct SaleFlow: Sendable {
             // A copy with another time to pay may have created it first.
             guard error.code == .exists else { throw error }
         }
+        platform.consoleNames.add(sale.title, detail: sale.variantName, for: .sku(sale.sku))
     }
 
     private func announce(_ sale: Sale) async throws {

@@ -45,6 +45,7 @@ enum Stock {
         _ listing: Listing, holdSeconds: Int64, _ platform: Platform
     ) async throws {
         let hold = Duration.seconds(holdSeconds)
+        platform.consoleNames.add(listing.title, for: .sku(sku(listing)))
         if let known = try await info(sku(listing), platform) {
             guard known.holdSeconds != holdSeconds else { return }
             // A SKU takes a limited number of changes. After those, it sells with its last time.

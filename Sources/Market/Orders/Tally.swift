@@ -38,7 +38,7 @@ struct Tally: Sendable {
         return "(\(SQL.joined(terms, by: " OR ")))"
     }()
 
-    private static let paidStates: SQL = "'paid', 'completing', 'completed'"
+    static let paidStates: SQL = "'paid', 'completing', 'completed'"
     private static let batch = 500
 
     let platform: Platform
@@ -70,7 +70,8 @@ struct Tally: Sendable {
                 """)
         }.map { $0.integer("id") }
         guard !ids.isEmpty else { return false }
-        try await platform.database.write { try Self.count(ids, in: $0) }
+        let buyers = try await platform.database.write { try Self.count(ids, in: $0) }
+        for (id, name) in buyers { platform.consoleNames.add(name, for: .buyer(id)) }
         return ids.count == Self.batch
     }
 
@@ -82,7 +83,8 @@ struct Tally: Sendable {
         try addEarnings(of: [row], sign: -1, in: db)
     }
 
-    private static func count(_ ids: [Int64], in db: any Connection) throws {
+    /// - Returns: the names of the buyers of those that are counted for the first time.
+    private static func count(_ ids: [Int64], in db: any Connection) throws -> [(Int64, String)] {
         // Copies take turns, so two never add the same row of totals.
         try Orders.migration.lockTables(in: db)
         _ = try db.rows(
@@ -90,6 +92,8 @@ struct Tally: Sendable {
         let rows = try db.rows(
             """
             SELECT id, seller_id, sale_id, changed_ms, deposit, discount, commission, \(changes),
+              buyer_id, (SELECT a.name FROM market_accounts a
+                WHERE a.id = o.buyer_id AND o.tally = '' AND a.standing <> 'deleted') AS buyer_name,
               CASE WHEN state = 'completed' AND (dispute_order IS NOT NULL OR has_case = 1
                 OR refunded_fen + refunding_fen > 0) THEN \(revised) ELSE state END AS next_tally
             FROM market_orders o LEFT JOIN market_order_details d ON detail_order = id
@@ -109,6 +113,9 @@ struct Tally: Sendable {
             if tally == Order.State.completed.rawValue {
                 try addEarnings(of: alike, sign: 1, in: db)
             }
+        }
+        return rows.compactMap { row in
+            row.optionalText("buyer_name").map { (row.integer("buyer_id"), $0) }
         }
     }
 

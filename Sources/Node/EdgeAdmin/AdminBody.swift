@@ -116,6 +116,20 @@ struct AdminBody {
         return text
     }
 
+    /// An object of strings; empty where it is not given.
+    func texts(_ key: String) throws -> [String: String] {
+        guard let field = values[key] else { return [:] }
+        guard case .object(let object) = field else {
+            throw Self.wrongType(key, field, "an object")
+        }
+        return try object.mapValues {
+            guard case .text(let text) = $0 else {
+                throw Self.wrongType("each value of \(key)", $0, "a string")
+            }
+            return text
+        }
+    }
+
     func wallet(_ key: String) throws -> WalletName? {
         guard let text = try text(key) else { return nil }
         guard let name = WalletName(text), name.kind != .escrow else {

@@ -53,6 +53,7 @@ package final class AdminServer: AdminListener {
         AdminDays(runner).add(to: guarded)
         ChoiceRoutes(runner: runner).add(to: guarded)
         SearchRoutes(runner: runner).add(to: guarded)
+        NameRoutes(runner: runner).add(to: guarded)
         ShowRoutes(runner).add(to: guarded)
         ShowControls(runner: runner).add(to: guarded)
         ResultRoutes(runner: runner).add(to: guarded)

@@ -33,6 +33,7 @@ package struct PersonalTable: Sendable {
         Self("room_messages", .deleted, .user, ["sender"]),
         Self("inbox_messages", .deleted, .user, ["recipient", "sender"]),
         Self("winner_names", .deleted, .user, ["winner"]),
+        Self("user_names", .deleted, .user, ["user_id"], by: .indexes),
         drawEntries, drawPacks,
         Self("rain_prizes", .renamed, .user, ["winner"], by: .indexes),
         Self("room_message_details", .deleted, .user, ["sender"]),
@@ -94,6 +95,7 @@ package struct PersonalTable: Sendable {
     ) {
         let tables =
             ProjectedTables.declared + QueueTables.declared + [Self.outbox, StoredActions.table]
+            + [FeatureTables.userNames]
         guard let table = tables.first(where: { $0.name == name }) else {
             preconditionFailure("there is no table \(name)")
         }

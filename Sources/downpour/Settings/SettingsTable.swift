@@ -200,7 +200,7 @@ package enum SecretSection: SettingSection {
         ) { $0.adminReadToken = $1 },
         .secret(
             "admin-erase-token", for: "admin API",
-            "A bearer token that allows nothing but erasing a user. The shop needs it."
+            "A bearer token that only erases users and sets names. The shop needs it."
         ) { $0.adminEraseToken = $1 },
         .secret(
             "admin-accounts", for: "admin API",

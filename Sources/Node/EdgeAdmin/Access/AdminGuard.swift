@@ -24,8 +24,10 @@ struct AdminGuard<Context: RequestContext>: RouterMiddleware {
     ) async throws -> Response {
         let caller = try await caller(of: request)
         if caller.roles.isEmpty {
-            guard AdminAction.name(ofRoute: context.endpointPath ?? "") == "user-data.erase" else {
-                throw AdminJSON.problem(.noPermission, "the erase token only erases users")
+            let action = AdminAction.name(ofRoute: context.endpointPath ?? "")
+            guard !request.isRead, ["user-data.erase", "names"].contains(action) else {
+                throw AdminJSON.problem(
+                    .noPermission, "the erase token only erases users and sets names")
             }
         } else if !caller.isOperator, isSecret || !request.isRead {
             let action = AdminAction.name(ofRoute: context.endpointPath ?? "")

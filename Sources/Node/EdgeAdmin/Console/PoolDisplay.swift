@@ -60,32 +60,38 @@ struct PoolDisplay {
     /// Empty if the body has none.
     static func title(in body: AdminBody) throws -> String {
         let title = try body.text("title") ?? ""
-        guard title.unicodeScalars.count <= PoolTitles.longest,
-            !title.unicodeScalars.contains(where: { $0.properties.generalCategory == .control })
+        try check(title, as: "a title")
+        return title
+    }
+
+    static func check(_ text: String, as noun: String) throws {
+        guard text.unicodeScalars.count <= PoolTitles.longest,
+            !text.unicodeScalars.contains(where: { $0.properties.generalCategory == .control })
         else {
             throw AdminProblem.badRequest(
-                "a title is one line of up to \(PoolTitles.longest) characters")
+                "\(noun) is one line of up to \(PoolTitles.longest) characters")
         }
-        return title
     }
 
     static func setTitle(
         _ title: String, of id: String, _ family: PoolSearch.Family, _ runner: NodeRunner
     ) async throws {
+        let isSet = try await write(runner) { try PoolTitles.set(title, of: id, family, in: $0) }
+        if isSet { return }
+        throw AdminJSON.problem(
+            .full, "the store has \(PoolTitles.limit) titles of open pools; empty one")
+    }
+
+    /// Runs a blocking change of the store.
+    static func write<Result: Sendable>(
+        _ runner: NodeRunner, _ change: @escaping @Sendable (StoreURL) throws -> Result
+    ) async throws -> Result {
         guard let store = try NodeRunner.storeURL(runner.options) else {
             throw AdminProblem(
                 status: .notFound, code: "no-store", detail: "this node has no store")
         }
-        let isSet: Bool
-        do {
-            isSet = try await BackgroundThread.run {
-                try PoolTitles.set(title, of: id, family, in: store)
-            }
-        } catch {
+        do { return try await BackgroundThread.run { try change(store) } } catch {
             throw AdminJSON.problem(.tryAgain, "\(error)")
         }
-        if isSet { return }
-        throw AdminJSON.problem(
-            .full, "the store has \(PoolTitles.limit) titles of open pools; empty one")
     }
 }

@@ -68,6 +68,10 @@ struct Titles: ReplyRecord {
     var titles: [String] = []
 }
 
+struct Names: ReplyRecord {
+    var names: [String] = []
+}
+
 struct FoundPayments: ReplyRecord {
     struct Payment: ReplyRecord {
         @OrNull var provider: String?

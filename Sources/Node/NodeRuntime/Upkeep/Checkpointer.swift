@@ -238,7 +238,7 @@ struct Checkpointer {
 extension ServerShared {
 
     /// The cluster's protocol.
-    func spoken(_ options: NodeOptions) -> UInt16 {
+    package func spoken(_ options: NodeOptions) -> UInt16 {
         options.cluster == nil
             ? options.newestProtocol : cluster?.spoken ?? ProtocolVersion.oldestPeer
     }

@@ -17,6 +17,9 @@ package enum FeatureTables {
         "pool_titles", schema: 16, keyColumns: 2,
         [.init("family", .word), .init("name", .id), .init("title", .label)])
 
+    package static let userNames = Projection.Table(
+        "user_names", schema: 22, [("user_id", .user), ("name", .text)])
+
     package static let exportFiles = StoreTable(
         "export_files", schema: 17,
         [

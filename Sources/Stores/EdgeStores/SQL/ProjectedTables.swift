@@ -10,7 +10,7 @@ package enum ProjectedTables {
     /// Downpour's own tables of the same form. They have no view, and no records write to them.
     private static let bookkeeping =
         [StoredTimes.table, FeatureTables.erasures, FeatureTables.operatorActions]
-        + QueueTables.declared
+        + [FeatureTables.userNames] + QueueTables.declared
     private static let writers = declared.map {
         SQLTable(StoreTable($0), $0.isAdditive ? .add : .replace)
     }

@@ -6,6 +6,7 @@ import { save } from "./downloads.js";
 import * as format from "./format.js";
 import { action } from "./forms.js";
 import { label, t } from "./language.js";
+import { knownName } from "./names.js";
 import { Listing, loadAll, record } from "./records.js";
 import { standingCard, winnings } from "./standing.js";
 
@@ -27,7 +28,7 @@ export function userPage(user) {
       ]);
     },
     draw: () => [
-      heading([userText(user), Boolean(standing.banned) && badge(t("banned"), "bad")], label("user"),
+      heading([userText(user), Boolean(standing.banned) && badge(t("banned"), "bad")], [label("user"), " ", userText(knownName("users", user))],
         ["user.send", "user.disconnect", "user.revoke", standing.banned ? "user.unban" : "user.ban"].map((name) =>
           action(name, { user }, { without: name === "user.revoke" ? ["seconds"] : [] }))),
       tiles(

@@ -6,11 +6,12 @@ import { card, h, heading, link, missing, notice, table, tiles, userText } from 
 import * as format from "./format.js";
 import { action } from "./forms.js";
 import { label, t, word } from "./language.js";
+import { knownName } from "./names.js";
 import { inLanguage } from "./reasons.js";
 import { buttons, record, rowsTable, stateBadge } from "./records.js";
 
 const inYuan = (fen) => (fen / 100).toFixed(2);
-const payeeFact = (order) => [[label("payee"), userText(order.user)]];
+const buyerFact = ({ user }) => [[t("Buyer"), [userText(knownName("users", user)), " ", userText(user)]]];
 
 /** Earlier releases of the shop paid with a hold, under such an id. The shop gives that money back itself. */
 const isShopsHold = (order) => /^[\w-]{20}:payment$/.test(order.payment);
@@ -20,14 +21,14 @@ const outsideNote = (order) => (isShopsHold(order)
   : t("This order was paid outside Downpour, so the refund is only recorded. You must send the money yourself."));
 
 const refundButton = (order) => action("refund.create", { order: order.order }, {
-  defaults: { fen: inYuan(order.refundable) }, facts: payeeFact(order), without: ["from"], text: t("Refund"),
+  defaults: { fen: inYuan(order.refundable) }, facts: buyerFact(order), without: ["from"], text: t("Refund"),
   note: order.way === "outside" && outsideNote(order),
 });
 
 /** For a payment that bought nothing. The cashier sends its own back by itself, unless it is in suspense. */
 function dueButton(order, due, { trades, providers }) {
   const receipt = trades.find((one) => one.kind === "receipt" && one.order?.includes(order.order) && providers.includes(one.provider));
-  const options = { defaults: { fen: inYuan(due.fen) }, facts: payeeFact(order), text: t("Refund") };
+  const options = { defaults: { fen: inYuan(due.fen) }, facts: buyerFact(order), text: t("Refund") };
   if (!receipt) return action("order.refund", { order: order.order, payment: due.payment }, { ...options, without: ["restock"] });
   return receipt.state === "paid" ? t("Being refunded") : action("payment.refund", { id: receipt.id }, options);
 }

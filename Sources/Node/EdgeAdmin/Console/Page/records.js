@@ -4,6 +4,7 @@ import { getPart } from "./api.js";
 import { Pager, badge, card, facts, h, link, note, notice, table, userText } from "./dom.js";
 import * as format from "./format.js";
 import { label, t, word } from "./language.js";
+import { namedLink } from "./names.js";
 
 const MONEY = /^(fen|amount|price|balance|held|refunded|captured|debt|min|max)$|Fen$/;
 const TIME = /^(at|opens|closes|time|timeMs|wallMs|created|opened|ended|until|revoked|next|last|exportedBefore)$|At$/;
@@ -31,7 +32,7 @@ export function value(key, found) {
   if (["state", "outcome", "result"].includes(key)) return stateBadge(found);
   if (["kind", "by", "source"].includes(key)) return word(found);
   if (key === "order" && found.includes(",")) return found.split(",").map((one) => [link("orders", one), " "]);
-  return Object.hasOwn(VIEWS, key) ? link(VIEWS[key], found) : userText(found);
+  return Object.hasOwn(VIEWS, key) ? namedLink(VIEWS[key], found) : userText(found);
 }
 
 /** A column is one of `table`, or a field's name with classes: `"memo.wide"`. */

@@ -6,6 +6,7 @@ import { badge, card, facts, finder, h, heading, link, note, notice, reload, use
 import * as format from "./format.js";
 import { action } from "./forms.js";
 import { label, t } from "./language.js";
+import { namedLink } from "./names.js";
 import { Listing, buttons, loadAll, stateBadge, value } from "./records.js";
 import { Show } from "./show.js";
 
@@ -56,7 +57,7 @@ export function roomPage(room) {
         card(t("Details"), null, facts(
           [label("id"), room], [label("host"), value("host", info.host)], [label("opened"), format.time(info.opened)], [t("Events"), format.count(info.offset)],
           [label("slow"), info.slow ? t("one message every {0}", format.duration(info.slow / 1000)) : t("off")])),
-        givers.card(label("gift.top"), null, [[label("user"), ([user]) => link("users", user), ".name"], [label("fen"), ([, fen]) => format.yuan(fen), ".number"]])),
+        givers.card(label("gift.top"), null, [[label("user"), ([user]) => namedLink("users", user), ".name"], [label("fen"), ([, fen]) => format.yuan(fen), ".number"]])),
       card(t("In the room"), action("room.kick", { room }), members.rows.length
         ? h("ul.chips", null, members.rows.map((user) => h("li", null, link("users", user)))) : note(t("The room is empty.")),
       members.pager.draw()),

@@ -145,6 +145,7 @@ export const PHRASES = {
   "Refund": "退款",
   "Priced": "定价",
   "Paid": "付款",
+  "Buyer": "买家",
   "Released to the payee": "打款给收款方",
   "Put back on sale": "恢复库存",
   "Fee": "手续费",
