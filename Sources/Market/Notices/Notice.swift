@@ -67,6 +67,7 @@ struct Notice: Sendable {
             var fields: [String: Any] = notice.ids
             fields["type"] = notice.type
             fields["text"] = shortened(text, toBytes: maxInboxBytes)
+            fields["language"] = account.language.rawValue
             fields["link"] = notice.link
             let json = try JSONSerialization.data(
                 withJSONObject: fields, options: [.sortedKeys, .withoutEscapingSlashes])

@@ -6,7 +6,7 @@ import { accessToken, config, get, isBanned, me, nameOf, post, Problem, stored }
 import { toast } from "./dom.js";
 import { Downpour } from "./downpour.js";
 import { BUSY, describe } from "./feedback.js";
-import { t } from "./text.js";
+import { isChinese, t } from "./text.js";
 import { prizeOf } from "./ui.js";
 
 const MAX_KEPT = 500;
@@ -66,6 +66,16 @@ const describeWin = (win) => (win.sku
   ? { link: `#/reservations/${win.order}`, text: t("You were drawn in a sale. Pay in time to keep it.", "恭喜中签，请及时付款") }
   : { link: "#/wallet", text: t(`You won ${prizeOf(win)} in a draw.`, `恭喜，你抽中了 ${prizeOf(win)}`) });
 
+let listing;
+
+// A notice is worded when it is sent, in the language of the account's last visit. The market's
+// list has it in this browser's language.
+async function inOwnLanguage({ type, link, text, language }) {
+  if (!language || (language === "zh") === isChinese) return text;
+  listing ??= get("/v1/me/notices", { limit: 100 }).catch(() => ({ items: [] })).finally(() => (listing = undefined));
+  return (await listing).items.find((one) => one.type === type && one.link === link)?.text ?? text;
+}
+
 // Other applications on the same edge may have notices and rooms of their own.
 async function receive({ type, id, from, text, at = Date.now(), data, room, host }) {
   const notice = { id, at, peer: "notices", isUnread: true };
@@ -80,7 +90,8 @@ async function receive({ type, id, from, text, at = Date.now(), data, room, host
     if (kept().some((known) => known.id === id)) return;
     arrive({ ...notice, type: "won", win: data, ...describeWin(data) });
   } else if (typeof data?.text === "string") {
-    arrive({ ...notice, type: data.type, link: data.link, text: data.text });
+    const [own, worded] = [key, await inOwnLanguage(data)];
+    if (own === key) arrive({ ...notice, type: data.type, link: data.link, text: worded });
   }
 }
 
