@@ -853,6 +853,31 @@ paths:
       responses:
         "201": {description: Created., content: {application/json: {schema: {type: object, additionalProperties: false, required: [id], properties: {id: {type: string}}}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/shows/{id}/rains/{rain}:
+    get:
+      summary: How much of a rain has been won. For the host.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: rain, in: path, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: The present state.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [state, amount, count, granted, grantedAmount, returnedAmount]
+                properties:
+                  state: {type: string, enum: [scheduled, open, paused, closing, closed]}
+                  amount: {type: integer}
+                  count: {type: integer}
+                  granted: {type: integer, description: The packets that were won.}
+                  grantedAmount: {type: integer}
+                  returnedAmount: {type: integer, description: What went back to the host when it closed.}
+                  opensAt: {type: integer}
+                  closesAt: {type: integer}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/shows/{id}/draws/{draw}:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -3370,6 +3395,7 @@ components:
               price: {type: integer}
               listPrice: {type: integer}
               units: {type: integer}
+              available: {type: integer, description: "For the seller: units that no buyer has."}
         draw: {type: integer, description: "The seconds from the opening to the draw, if the sale has one."}
         seller: {type: integer}
         title: {type: string}
@@ -3388,7 +3414,9 @@ components:
         photo: {type: string}
         reserved: {type: integer, description: "Units of unpaid orders."}
         paid: {type: integer, description: "Units of paid orders."}
-        revenue: {type: integer, description: "What those have paid, before commission and refunds."}
+        available: {type: integer, description: "Units that no buyer has; 0 after the end."}
+        revenue: {type: integer, description: "What buyers have paid, less `refunded`, before commission."}
+        refunded: {type: integer, description: "What buyers have got back. From 100 orders on, it lags by 2 s, or by 1 s for each 1,000 orders."}
     Sales:
       type: object
       required: [items]

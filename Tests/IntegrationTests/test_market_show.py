@@ -89,6 +89,18 @@ def confirm(page, button, fields=None):
     expect(dialog).to_have_count(0)
 
 
+def count_down(host, button, seconds, fields=None, mode=None):
+    """Starts a sale or a rain through its dialog."""
+    press(host, button)
+    dialog = host.locator("dialog.modal")
+    fill(dialog, fields or {})
+    dialog.get_by_label("倒计时").select_option(seconds)
+    if mode:
+        dialog.get_by_label("玩法").select_option(label=mode)
+    press(dialog, "确定")
+    expect(dialog).to_have_count(0)
+
+
 def register(page, name, email):
     fill(page, {"昵称": name, "邮箱": email, "密码": PASSWORD})
     press(page, "注册")
@@ -150,6 +162,7 @@ def prepare_show(demo, host, stream, draw=""):
     menu(host, "主播中心")
     fill(host, {"直播标题": TITLE, "播放地址": stream})
     press(host, "创建直播")
+    press(host, "添加商品")
     fill(host, {"直播价（元）": "99", "数量": "1"})
     host.get_by_label("抢购方式").select_option(draw)
     press(host, "上架到直播间")
@@ -194,15 +207,14 @@ def chat_and_rain(host, ann, bob):
     say(bob, "蹲一个秒杀")
     expect(line(bob, "特别香")).to_contain_text("安安")
 
-    fill(host, {"总金额（元）": "66", "红包个数": "2"})
-    region(host, "红包雨").get_by_label("倒计时").select_option("0")
-    confirm(host, "发红包雨")
+    count_down(host, "发红包雨", "0", {"总金额（元）": "66", "红包个数": "2"})
     won = []
     for viewer in (ann, bob):
         viewer.locator(".packet").last.dispatch_event("pointerdown")
         expect(viewer.locator("#won")).to_contain_text("抢到")
         won.append(round(100 * float(viewer.locator("#won").text_content().split("¥")[1])))
     assert sum(won) == 6_600
+    expect(region(host, "红包雨")).to_contain_text("已抢完已抢 2 / 2 个已发出 ¥66")
     press(bob, "手气榜")
     expect(bob.locator("#winners li")).to_have_count(2)
     expect(bob.locator("#winners")).to_contain_text("安安")
@@ -213,8 +225,7 @@ def chat_and_rain(host, ann, bob):
 
 def sell(host, ann, bob, won):
     press(host, "预热")
-    region(host, "直播商品").get_by_label("倒计时").select_option("5")
-    press(host, "开始秒杀")
+    count_down(host, "开始秒杀", "5")
     expect(ann.locator("#sale")).to_contain_text(f"{PRODUCT}¥99¥268")
 
     expect(ann.locator(".win")).to_have_css("opacity", "0")
@@ -241,7 +252,7 @@ def sell(host, ann, bob, won):
     # The order's notice may replace the page's message at once. The stage has a toast of its own.
     expect(ann.locator("body > #toast")).to_contain_text(re.compile("支付成功|付款成功"))
     follow(ann, "退出直播间")
-    expect(fact(host, "本场成交额")).to_have_text("¥99")
+    expect(fact(host, "成交额（已扣退款）")).to_have_text("¥99")
     host.evaluate("scrollTo(0, 0)")
     look(host, "studio")
 
@@ -332,10 +343,7 @@ def test_a_host_offers_a_lucky_bag_waves_and_a_sale_by_draw(demo, phone):
     expect(ann.locator("#status")).to_have_attribute("data-status", "live")
 
     def rain(mode, amount, count):
-        fill(host, {"总金额（元）": amount, "红包个数": count})
-        region(host, "红包雨").get_by_label("倒计时").select_option("0")
-        region(host, "红包雨").get_by_label("玩法").select_option(label=mode)
-        confirm(host, "发红包雨")
+        count_down(host, "发红包雨", "0", {"总金额（元）": amount, "红包个数": count}, mode)
 
     rain("福袋，5 分钟后开奖", "8.88", "1")
     look(host, "studio-draws")
@@ -354,8 +362,7 @@ def test_a_host_offers_a_lucky_bag_waves_and_a_sale_by_draw(demo, phone):
     expect(ann.locator("#won")).to_contain_text("抢到")
     look(ann, "shop-waves")
 
-    region(host, "直播商品").get_by_label("倒计时").select_option("0")
-    press(host, "开始秒杀")
+    count_down(host, "开始秒杀", "0")
     press(ann, "报名抽签")
     expect(ann.locator("#sale")).to_contain_text("已报名")
     look(ann, "shop-sale")

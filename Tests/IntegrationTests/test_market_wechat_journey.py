@@ -18,7 +18,7 @@ from browsers import chromium
 from market import TOKEN_KEY
 from node import Node, eventually
 from sign_in_providers import WECHAT_AGENT, WeChat
-from test_market_show import confirm, look, menu, tab
+from test_market_show import confirm, count_down, look, menu, tab
 from test_market_storefront import WAIT_MS, fact, fill, follow, press, region
 
 HOST, BUYER = "阿青的衣橱", "小美"
@@ -161,6 +161,7 @@ def prepare_show(shop):
         page.get_by_label("添加图片").set_input_files(photo)
         expect(page.locator(".photo-tiles img")).to_have_count(1)
         press(page, "创建直播")
+        press(page, "添加商品")
         fill(page, {f"{size} 价格（元）": "159" for size in "SML"})
         fill(page, {"S 数量": "1", "M 数量": "5", "L 数量": "5", "每人限购": "2"})
         press(page, "上架到直播间")
@@ -194,8 +195,7 @@ def join(shop, studio):
             expect(page.locator("#sale")).to_be_hidden()
             press(host, "讲解")
             expect(page.locator("#sale")).to_contain_text("讲解中")
-            region(host, "直播商品").get_by_label("倒计时").select_option("0")
-            press(host, "开始秒杀")
+            count_down(host, "开始秒杀", "0")
             expect(page.locator("#sale")).to_contain_text("马上抢")
         return urlsplit(page.url).fragment[1:]
 

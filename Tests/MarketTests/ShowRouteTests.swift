@@ -197,6 +197,36 @@ import Testing
         }
     }
 
+    @Test("only the host sees how much of a rain is won, and what has come back")
+    func progress() async throws {
+        try await TestMarket.with(["VERIFIED_SHOWS": "false"]) { market in
+            let stage = try await Stage(market)
+            let (host, edge) = (stage.host.api, market.platform.edge)
+            try await host.call("POST \(stage.path)/start")
+            try await market.fund(stage.host, fen: 600)
+            let rain = try await host.with("Idempotency-Key", "a").call(
+                "POST \(stage.path)/rains",
+                #"{"amount":600,"count":3,"countdown":0,"seconds":300}"#)
+            let id = try #require(rain["id"]?.text)
+            let path = "GET \(stage.path)/rains/\(id)"
+            try await waitUntil("a packet is won") {
+                try await edge.call(.rainGrab(id, user: "7", request: "a")).fen > 0
+            }
+            let wonFen = try await edge.call(.rainInfo(id)).grantedFen
+            try await edge.call(.close(.rain(id)))
+            try await waitUntil("the rain is closed") {
+                try await host.call(path)["state"]?.text == "closed"
+            }
+            let result = try await host.call(path)
+            let figures = ["count", "granted", "grantedAmount", "returnedAmount"]
+            #expect(figures.map { result[$0]?.integer } == [3, 1, wonFen, 600 - wonFen])
+            #expect(try await stage.reviewer.api.send(path).status == 403)
+            for name in ["show-0-a", "\(id)x"] {
+                #expect(try await host.send("GET \(stage.path)/rains/\(name)").status == 404)
+            }
+        }
+    }
+
     @Test("only the host moves a draw, and a retry moves it once")
     func draw() async throws {
         try await TestMarket.with { market in

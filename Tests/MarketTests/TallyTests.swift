@@ -56,7 +56,33 @@ import Testing
             try await expect([0, 2, 2 * fen, 2, share])
             try await shop.staff.call(
                 "POST \(orders[0])/dispute/decision", #"{"refund":1000,"verdict":"属实"}"#)
-            try await expect([0, 2, 2 * fen, 2, 2 * share - 900])
+            try await waitUntil("the refund lowers the revenue") {
+                try await totals(shop, after: 0)[2] == 2 * fen - 1_000
+            }
+            try await expect([0, 2, 2 * fen - 1_000, 2, 2 * share - 900])
+        }
+    }
+
+    @Test("revenue is what was paid less refunds, of open, completed and cancelled orders")
+    func refunds() async throws {
+        try await TestShop.with { shop in
+            let (fen, seller) = (TestShop.teaFen, shop.seller.api)
+            let orders = try await shop.paidTea(3)
+            try await seller.with("Idempotency-Key", "a").call(
+                "POST \(orders[0])/refunds", #"{"amount":100}"#)
+            try await seller.call("PUT \(orders[1])/shipment", TestShop.parcel)
+            try await shop.buyer.api.call("POST \(orders[1])/completion")
+            try await waitUntil("the seller can pay a refund") {
+                try await shop.market.wallet(of: shop.seller)[2] > 0
+            }
+            try await seller.with("Idempotency-Key", "b").call(
+                "POST \(orders[1])/refunds", #"{"amount":200}"#)
+            try await seller.call("POST \(orders[2])/cancellation")
+            try await waitUntil("the sale has all three refunds") {
+                let sale = try await seller.call("GET /v1/me/sales")["items"]?.elements.first
+                return sale?["revenue"]?.integer == 2 * fen - 300
+                    && sale?["refunded"]?.integer == fen + 300
+            }
         }
     }
 }

@@ -15,6 +15,8 @@ struct Sale: Encodable, Sendable {
         let price: Int64
         let listPrice: Int64
         let units: Int64
+        /// For the seller: the units that no buyer has.
+        var available: Int64?
     }
 
     static let maxUnits: Int64 = 1_000_000
@@ -46,10 +48,13 @@ struct Sale: Encodable, Sendable {
     let state: State
     let opensAt: Int64?
     let closesAt: Int64?
-    /// For the seller: the units of unpaid and of paid orders, and what the latter have paid.
+    /// For the seller: the units of unpaid and of paid orders, and those that no buyer has.
     private(set) var reserved: Int64?
     private(set) var paid: Int64?
+    private(set) var available: Int64?
+    /// For the seller: what buyers have paid less what was refunded, and the latter.
     private(set) var revenue: Int64?
+    private(set) var refunded: Int64?
 
     let lead: Int64
     let variant: Int64?
@@ -62,7 +67,7 @@ struct Sale: Encodable, Sendable {
     private enum CodingKeys: CodingKey {
         case id, sku, seller, product, listing, offer, room, title, photo, price, listPrice, deposit
         case units, limit, draw, state, opensAt, closesAt, reserved, paid, revenue
-        case variants, shipping, freeShippingFrom
+        case available, refunded, variants, shipping, freeShippingFrom
     }
 
     init(_ row: Row) {
@@ -138,21 +143,42 @@ struct Sale: Encodable, Sendable {
         return sale
     }
 
-    func withTotals(in db: any Connection) throws -> Sale {
-        let rows = try db.rows("SELECT id FROM market_sales WHERE lead_id = \(id)")
-        let own: SQL = "sale_id IN (\(list: [id] + rows.map { $0.integer("id") }))"
-        let totals = try db.row(
+    /// The API's form for the seller. Call it on a lead that has its variants.
+    func withTotals(_ refunds: SaleRefunds, in db: any Connection) throws -> Sale {
+        let others = try db.rows("SELECT id FROM market_sales WHERE lead_id = \(id) ORDER BY id")
+        let ids = [id] + others.map { $0.integer("id") }
+        let own: SQL = "sale_id IN (\(list: ids))"
+        let rows = try db.rows(
             """
-            SELECT SUM(reserved) AS reserved, SUM(paid) AS paid, SUM(revenue) AS revenue FROM (
-              SELECT reserved, paid, revenue, taken FROM market_sale_totals WHERE \(own) UNION ALL
-              SELECT \(Tally.changes) FROM \(Tally.ordersWithDetails(in: db))
+            SELECT sale_id, SUM(reserved) AS reserved, SUM(paid) AS paid, SUM(revenue) AS revenue,
+              SUM(taken) AS taken
+            FROM (
+              SELECT sale_id, reserved, paid, revenue, taken FROM market_sale_totals WHERE \(own)
+              UNION ALL SELECT sale_id, \(Tally.changes) FROM \(Tally.ordersWithDetails(in: db))
               WHERE \(Tally.isBehind) AND o.seller_id = \(seller) AND \(own)
-            ) parts
+            ) parts GROUP BY sale_id
             """)
+        func sum(_ column: String, of row: Int64? = nil) -> Int64 {
+            rows.filter { row == nil || $0.integer("sale_id") == row }
+                .reduce(0) { $0 + $1.integer(column) }
+        }
+        func available(_ units: Int64, of row: Int64? = nil) -> Int64 {
+            state == .ended ? 0 : max(0, units - sum("taken", of: row))
+        }
+        let returned = try refunds.sums(of: ids, sku: sku, in: db)
         var sale = self
-        sale.reserved = totals?.integer("reserved")
-        sale.paid = totals?.integer("paid")
-        sale.revenue = totals?.integer("revenue")
+        (sale.reserved, sale.paid, sale.available) = (
+            sum("reserved"), sum("paid"), available(units)
+        )
+        sale.revenue = max(0, sum("revenue") + returned.correctionFen)
+        sale.refunded = returned.fen
+        sale.variants = variants.map { choices in
+            zip(choices, ids).map { choice, row in
+                var counted = choice
+                counted.available = available(choice.units, of: row)
+                return counted
+            }
+        }
         return sale
     }
 

@@ -14,6 +14,17 @@ struct ShowRains: Sendable {
         var rounds: Int64?
     }
 
+    private struct Progress: Encodable {
+        let state: String
+        let amount: Int64
+        let count: Int
+        let granted: Int
+        let grantedAmount: Int64
+        let returnedAmount: Int64
+        let opensAt: Int64?
+        let closesAt: Int64?
+    }
+
     private static let closeJob = "show-rain-close"
     private static let maxFen: Int64 = 100_000_000
     private static let maxPackets: Int64 = 100_000
@@ -22,6 +33,7 @@ struct ShowRains: Sendable {
 
     func register(in registry: inout Registry) {
         registry.routes.post("/v1/shows/{id}/rains", create)
+        registry.routes.get("/v1/shows/{id}/rains/{rain}", progress)
         registry.onJob(Self.closeJob, close)
     }
 
@@ -52,6 +64,23 @@ struct ShowRains: Sendable {
             return try await scheduleClose(of: id, endingInMs: leftMs)
         }
         try await platform.edge.call(.close(.rain(id)))
+    }
+
+    private func progress(_ call: Call) async throws -> Response {
+        let show = try await call.ownShow()
+        let id = try call.path("rain").text(1...64)
+        let missing = Problem(.notFound, "not-found", "the show has no such rain")
+        guard id.hasPrefix(Self.prefix(of: show)) else { throw missing }
+        let rain: RainInfo
+        do { rain = try await platform.edge.call(.rainInfo(id)) } catch {
+            guard error.code == .noRain || error.code == .badArgument else { throw error }
+            throw missing
+        }
+        return try .json(
+            Progress(
+                state: rain.state.rawValue, amount: rain.fen, count: rain.count,
+                granted: rain.granted, grantedAmount: rain.grantedFen,
+                returnedAmount: rain.returnedFen, opensAt: rain.opensMs, closesAt: rain.closesMs))
     }
 
     private func create(_ call: Call) async throws -> Response {

@@ -8,7 +8,7 @@ import { offerHeading } from "./offers.js";
 import { photoPicker } from "./photos.js";
 import { reviewNote, withHeldEdit } from "./product-review.js";
 import { withdrawButton } from "./products.js";
-import { saleHeading, shippingNote, variantLots, variantSaleFields } from "./sale-terms.js";
+import { confirmLowPrices, saleHeading, shippingNote, variantLots, variantSaleFields } from "./sale-terms.js";
 
 const STATES = { ready: ["pending", t("Not started", "待开售")], started: ["published", t("Started", "已开售")], ended: ["ended", t("Ended", "已结束")] };
 
@@ -86,10 +86,14 @@ function saleButton(product) {
   const hasVariants = product.variants.length > 0;
   const limit = numberField(t("For each buyer", "每人限购"), "limit", { required: true, value: 1, hint: hasVariants && t("Over all variants.", "所有规格合计") });
   const lots = (values) => (hasVariants ? { variants: variantLots(product, values) } : { price: fen(values.price), units: integer(values.units) });
+  const submit = async (values) => {
+    await confirmLowPrices(product, lots(values));
+    await start(await post("/v1/sales", { product: product.id, ...lots(values), limit: integer(values.limit) }));
+  };
   return confirmedAction(t("Put on sale", "开售"),
     hasVariants ? [variantSaleFields(product), limit]
       : [priceField(product.price), h("div.pair", numberField(t("Units", "数量"), "units", { required: true, value: product.stock }), limit)],
-    (values) => post("/v1/sales", { product: product.id, ...lots(values), limit: integer(values.limit) }).then(start), ".primary");
+    submit, ".primary");
 }
 
 const variantCounts = (variants, name) => variants?.length > 0 && h("p.muted", variants.map((one) => `${one.name} × ${one[name]}`).join(" · "));
@@ -104,7 +108,7 @@ const saleRow = (sale) => h("li.panel.stack", saleHeading(sale, badge(...STATES[
   facts([
     sale.opensAt && [t("Opens", "开抢时间"), time(sale.opensAt)],
     [t("Paid, unpaid, all units", "已付 / 待付 / 总量"), `${sale.paid} / ${sale.reserved} / ${sale.units}`],
-    [t("Revenue", "成交额"), yuan(sale.revenue)],
+    [t("Revenue, less refunds", "成交额（已扣退款）"), yuan(sale.revenue)], [t("Refunded", "已退款"), yuan(sale.refunded)],
   ]),
   sale.state !== "ended" && h("div.buttons.end",
     confirmedAction(t("End the sale", "结束活动"), t("Unsold units go back to the stock.", "未售出的数量将退回库存。"),

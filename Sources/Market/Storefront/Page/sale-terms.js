@@ -1,7 +1,7 @@
 // A sale's price, variants and shipping, as the pages of buyers and sellers show them.
 
 import { Problem, getPublic } from "./api.js";
-import { fen, fill, h, integer, moneyField, numberField, t, yuan } from "./dom.js";
+import { confirmDialog, fen, fill, h, integer, moneyField, numberField, t, yuan } from "./dom.js";
 import { photo } from "./photos.js";
 
 export const itemLink = (sale) => (sale.product ? `#/products/${sale.product}` : `#/cars/${sale.listing}`);
@@ -31,6 +31,25 @@ export function variantLots({ variants }, values) {
   const lots = variants.map(({ id }) => ({ id, units: integer(values[`units-${id}`]), price: fen(values[`price-${id}`]) })).filter(({ units }) => units);
   if (!lots.length) throw new Problem(400, { detail: t("Enter the units of at least one variant that is in stock.", "请至少为一个有库存的规格填写数量") });
   return lots;
+}
+
+// A slipped digit gives a tenth of the price, and a real offer is rarely below this share of it.
+const LOW_SHARE = 0.3;
+
+// Asks before a sale far below the item's own price, since buyers keep what they get at that price.
+// `terms` has the API's `price` and `units`, or its `variants`. Rejects if the seller goes back.
+export async function confirmLowPrices(item, terms) {
+  const low = (terms.variants ?? [terms]).map((lot) => ({ ...lot, own: item.variants?.find(({ id }) => id === lot.id) ?? item }))
+    .filter(({ price, own }) => price > 0 && price < own.price * LOW_SHARE);
+  if (!low.length) return;
+  const lossFen = low.reduce((sum, { price, units, own }) => sum + (own.price - price) * units, 0);
+  const isConfirmed = await confirmDialog(t("Is this price right?", "价格远低于原价，确认没填错？"), [
+    low.map(({ price, units, own }) => h("div", [item.title, own.name].filter(Boolean).join(" · "), ` × ${units}`, salePrice({ price, listPrice: own.price }))),
+    h("p.note", t(`Sold out, it brings ${yuan(lossFen)} less than at the full price. Viewers can buy it all within seconds.`,
+      `全部售出将比原价少收 ${yuan(lossFen)}。开抢后可能几秒内就被抢光。`)),
+  ], t("Sell at this price", "按此价格出售"));
+  if (isConfirmed) return;
+  throw new Problem(400, { detail: t("Check this price.", "请核对价格"), field: low[0].id ? `price-${low[0].id}` : "price" });
 }
 
 let periods;

@@ -1,7 +1,8 @@
-// The studio's panel from which a host sends a stream to the shop's own server.
+// The state of a host's stream to the shop's own server, and the dialog with its key.
 
 import { config, get, post } from "./api.js";
-import { action, confirmedAction, field, fill, h, panel, poll, t, toast } from "./dom.js";
+import { action, confirmedAction, field, fill, h, poll, t, toast } from "./dom.js";
+import { openDialog } from "./studio-parts.js";
 
 const POLL_MS = 2000;
 
@@ -33,10 +34,11 @@ function describe({ key, state, isServerReachable, isServerFull }, show) {
 }
 
 // Resolves to nothing if the shop has no streaming server. `stage` is the studio's monitor.
-export async function streamPanel(show, stage, signal) {
+export async function streamStatus(show, stage, signal) {
   if (!(await config()).streams) return undefined;
   const path = `/v1/me/shows/${show.id}/stream`;
-  const [status, details] = [h("p", { id: "stream-status", role: "status" }), h("div.stack")];
+  const [status, button, details] = [h("p", { id: "stream-status", role: "status" }), h("span.key"), h("div.stack")];
+  const showKey = () => openDialog(t("Stream", "推流"), details);
   let shownKey = null;
   let version = 0;
 
@@ -51,16 +53,17 @@ export async function streamPanel(show, stage, signal) {
     if (ingest.key === shownKey) return;
     if (shownKey !== null) stage.emit("show");
     shownKey = ingest.key;
-    fill(details, ingest.key ? [
+    fill(button, ingest.key ? h("button", { onclick: showKey }, t("Show the key", "查看推流码")) : action(t("Get a stream key", "获取推流码"), () => update(post).then(showKey)));
+    fill(details, ingest.key && [
       // The key is hidden, because a host may be streaming this very screen.
       copyable(t("Server", "服务器"), "server", ingest.server, "text"), copyable(t("Stream key", "推流码"), "key", ingest.key, "password"),
       h("small", t("In OBS, enter both under Settings, Stream, Custom. Under Output, Advanced, choose H.264 and a keyframe interval of 1 s.",
         "在 OBS 的「设置 → 直播」里选择「自定义」，填入以上两项；在「输出 → 高级」里选择 H.264 编码，关键帧间隔设为 1 秒。")),
       confirmedAction(t("Replace the key", "重置推流码"), t("A stream with the present key stops at once.", "旧的推流码会立即失效，正在进行的推流会断开。"), () => update(post)),
-    ] : action(t("Get a stream key", "获取推流码"), () => update(post)));
+    ]);
   }
 
   await update();
   poll(POLL_MS, update, signal);
-  return panel(t("Stream", "推流"), h("div.stack", status, details));
+  return h("div.spread.stream-status", status, button);
 }
