@@ -77,6 +77,8 @@ export async function studio(id, _, signal) {
   const show = await read();
   const room = show.state !== "ended" ? await showStage(show, read, signal) : undefined;
   const stage = room?.stage;
+  // A host gives no gifts, and has the balance among the figures.
+  for (const button of stage?.element.querySelectorAll("#open-wallet, #open-gifts") ?? []) button.hidden = true;
   const pools = followPools(stage);
   let [version, sales, wallet] = [0, [], null];
 
