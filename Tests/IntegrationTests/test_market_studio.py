@@ -151,7 +151,8 @@ def rain(evening, page, viewers):
     look(page, "studio-rain")
     evening.staff("POST", f"rains/{name}/close")
     page.reload()
-    expect(rains).to_contain_text(re.compile(f"已结束.*手气最佳.*已退回 ¥{(6_600 - sum(won)) // 100}"))
+    returned = (6_600 - sum(won)) // 100
+    expect(rains).to_contain_text(re.compile(f"已结束.*手气最佳.*已退回 ¥{returned}"))
 
 
 def pause(evening, page):

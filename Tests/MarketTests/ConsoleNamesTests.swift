@@ -16,7 +16,9 @@ import Testing
         names.add("安\n安", for: .buyer(7))
         names.add(String(repeating: "茶", count: 120), detail: "M", for: .sku("s"))
         let title = String(repeating: "茶", count: 60) + " · M"
-        #expect(try await sent() == [.init(stock: ["s": title]), .init(users: ["7": "安安"])])
+        let batches = try await sent()
+        #expect(batches.map(\.stock) == [["s": title], [:]])
+        #expect(batches.map(\.users) == [[:], ["7": "安安"]])
     }
 
     @Test("names wait through a failure, but not until their user may have been erased")
