@@ -79,6 +79,8 @@ export async function studio(id, _, signal) {
   const stage = room?.stage;
   // A host gives no gifts, and has the balance among the figures.
   for (const button of stage?.element.querySelectorAll("#open-wallet, #open-gifts") ?? []) button.hidden = true;
+  // An assistant may pin from another browser.
+  stage?.on(":pin", (sale) => (show.pinnedSale = sale));
   const pools = followPools(stage);
   let [version, sales, wallet] = [0, [], null];
 
