@@ -3,9 +3,11 @@
 import json
 import re
 import signal
-import subprocess
+from datetime import UTC, datetime
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
 
 from cluster import Cluster, free_ports
 from failover import status
@@ -130,6 +132,16 @@ def test_a_node_that_has_another_token_is_said_to_reject_it(directory, make_node
     assert "firewall" not in eventually(shown)
 
 
+def expired(files):
+    """The certificate of `make_certificates` again, with an end in the past."""
+    old = x509.load_pem_x509_certificate(files.cert.read_bytes())
+    start, end = (datetime(year, 1, 1, tzinfo=UTC) for year in (2020, 2021))
+    builder = x509.CertificateBuilder(
+        old.issuer, old.subject, old.public_key(), 7, start, end, list(old.extensions))
+    key = serialization.load_pem_private_key(files.ca_key.read_bytes(), None)
+    return builder.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM)
+
+
 @pytest.mark.long
 def test_a_databases_certificate_is_named_once_and_stops_no_restart(request, directory, make_node):
     files = make_certificates(directory, days=10)
@@ -153,10 +165,7 @@ def test_a_databases_certificate_is_named_once_and_stops_no_restart(request, dir
         [problem] = agreed([first], "certificate_invalid")
         return problem["subjects"] == cluster.names and words in problem["details"][0]
 
-    expired = subprocess.run(
-        ["openssl", "x509", "-in", files.cert, "-CA", files.ca, "-CAkey", files.ca_key,
-         "-days", "-1"], check=True, capture_output=True).stdout
-    install(expired, files.key.read_bytes())
+    install(expired(files), files.key.read_bytes())
     eventually(lambda: says("certificate has expired; renew it"), 60)
     (directory / "new").mkdir()
     new = make_certificates(directory / "new")
