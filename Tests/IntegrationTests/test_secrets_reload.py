@@ -209,6 +209,7 @@ def test_a_node_that_restarts_during_the_keys_overlap_stays_in(directory, make_n
     env = write(directory, CLUSTER_KEY=KEY) | {"DOWNPOUR_SECRET_OVERLAP": "1h"}
     cluster = Cluster(directory, make_node, cores=1, shards=4, env=env)
     for node in cluster.nodes.values():
+        node.directory.mkdir()
         node.env |= write(node.directory, CLUSTER_KEY=KEY)
     cluster.start()
     key = token_hex(32)
