@@ -92,7 +92,8 @@ final class Installation {
         if let survey, !survey.state.isApplied, !survey.changes.isEmpty {
             Console.say("changes to the topology:")
             for line in survey.changes { Console.say("  " + line) }
-            for line in try await survey.warnings(for: wanted.source) { Console.say("! " + line) }
+            let warnings = try? await survey.warnings(for: wanted.source)
+            for line in warnings ?? [] { Console.say("! " + line) }
         }
         if !steps.isEmpty { Console.say("the plan:") }
         for (index, step) in steps.enumerated() { Console.say("  \(index + 1). \(step)") }

@@ -74,7 +74,7 @@ set_aside() {
         target=/etc/downpour/$file
         if [ -e "$file" ] || [ ! -e "$target" ]; then continue; fi
         # A running node has the previous settings, and reads certificates for each connection.
-        if [ "$file" != "$1.env" ] && grep -qsF -- "$file" /etc/downpour/*; then
+        if [ "$file" != "$1.env" ] && grep -qsF -- "$file" secrets.env $etc/* $etc/secrets/*; then
             echo "$1 keeps $target, which its present or previous settings name"
             echo "$file" >>installed
         elif grep -qs ^DOWNPOUR_DATA= "$target" && has_files "$(data_of "$1")"; then
