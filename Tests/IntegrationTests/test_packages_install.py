@@ -17,7 +17,8 @@ from test_deploy_guide import DATABASE, NGINX, STEPS, follow, grab, output_of
 
 pytestmark = [pytest.mark.long, pytest.mark.load, needs_root]
 
-ADMIN = "--admin 10.0.0.11:7603,10.0.0.14:7603"
+# The first node of the topology.
+ADMIN = "--admin $(grep -om1 '10.0.0.1.' live/topology.yaml):7603"
 
 
 @pytest.fixture(scope="module")
@@ -176,8 +177,10 @@ def test_a_backup_is_restored_onto_other_addresses(site, show):
     boot(site.nodes[1], site.nodes[3], site.nodes[4])
     for machine in (site.nodes[1], site.nodes[3], site.nodes[4]):
         machine.output("""for unit in $(ls /var/lib/downpour); do
-            systemctl disable --now downpour@$unit; done; rm -r /var/lib/downpour/*""")
-    edit(site, "s/10.0.0.14/10.0.0.15/; s/10.0.0.13/10.0.0.14/; s/10.0.0.11/10.0.0.12/")
+            systemctl disable --now downpour@$unit; done; rm -rf /var/lib/downpour/*""")
+    hosts = iter(["10.0.0.12", "10.0.0.15", "10.0.0.14"])
+    site.operator.write("live/topology.yaml", re.sub(
+        r"10\.0\.0\.1\d", lambda _: next(hosts), output_of(site, "cat live/topology.yaml")))
     site.database.output("""mariadb -e 'CREATE DATABASE restored;
         GRANT ALL ON restored.* TO downpour'
         redis-cli -h 10.0.0.32 -a PASSWORD FLUSHDB""")
