@@ -116,7 +116,7 @@ class Show:
                     self.failures.append(f"{user}: no reply")
 
     def stored(self, database: str = "downpour") -> dict[int, int]:
-        query = f"SELECT user, owed_fen FROM v1_claims WHERE pool = '{self.RAIN}'"
+        query = f"SELECT user, amount FROM v1_claims WHERE pool = '{self.RAIN}'"
         rows = self.site.database.output(f'mariadb -N -e "{query}" {database}').splitlines()
         return {int(user): int(fen) for user, fen in map(str.split, rows)}
 
