@@ -222,8 +222,7 @@ package struct AdminOptions: ParsableArguments {
     @Option(
         help:
             "A node's admin API: a URL or HOST:PORT. Of several with commas, the first that is ready."
-    ) package var admin =
-        "http://127.0.0.1:7603"
+    ) package var admin = AdminClient.localURL
     @Flag(help: "Print one JSON document.") package var json = false
 
     package init() {}

@@ -47,7 +47,7 @@ package struct ReconcileCommand: AsyncParsableCommand {
     var json = false
     @Flag(help: "Book the differences and the fees, through a node's admin API.") var book = false
     @Option(help: "The node's admin API for --book: a URL, or HOST:PORT.")
-    var admin = "http://127.0.0.1:7603"
+    var admin = AdminClient.localURL
 
     package init() {}
 
