@@ -185,7 +185,7 @@ class Show:
                 began = time.monotonic()
                 reply = self.grab(user)
                 self.longest_seconds = max(self.longest_seconds, time.monotonic() - began)
-                if reply.get("outcome") in ("granted", "repeat"):
+                if reply.get("outcome") == "granted":
                     self.wins[user] = reply["amount"]
                 elif not self.is_over.is_set():
                     self.failures.append(f"{user}: {reply}")
@@ -199,8 +199,8 @@ class Show:
         """The nodes give each of these winners the same packet again."""
         replies = self.release.kubelet.inside(
             lambda: [self.call(user, "POST", "/v1/rains/show/grab") for user in wins])
-        assert [(one.get("outcome"), one.get("amount")) for one in replies] == [
-            ("repeat", fen) for fen in wins.values()]
+        assert [(one.get("replayed"), one.get("amount")) for one in replies] == [
+            (True, fen) for fen in wins.values()]
 
     def check(self) -> None:
         """No grab has failed, and the store, the journals and the nodes have every win."""
