@@ -131,9 +131,17 @@ class Show:
         self.trust.check_hostname = False
         self.turn = threading.Lock()
         self.targets: list[tuple[str, int, str]] = []
-        release.downpour("rain", "create", "show", "--amount", 10_000_000, "--count", 100_000)
+        # By user: the rain in which that user has grabbed.
+        self.rains: dict[int, str] = {}
+        self.open_rain()
         self.thread = threading.Thread(target=self.play, daemon=True)
         self.thread.start()
+
+    def open_rain(self) -> None:
+        """Further viewers grab in a new rain."""
+        name = f"rain-{time.time_ns()}"
+        self.release.downpour("rain", "create", name, "--amount", 10_000_000, "--count", 100_000)
+        self.rain = name
 
     def find_targets(self) -> list[tuple[str, int, str]]:
         """The Service's ready endpoints, since there is no kube-proxy."""
@@ -174,7 +182,8 @@ class Show:
 
     def grab(self, user: int) -> Any:
         route = self.call(user, "GET", "/v1/nodes").get("route", "")
-        return self.call(user, "POST", f"/v1/rains/show/grab?{route}")
+        self.rains[user] = self.rain
+        return self.call(user, "POST", f"/v1/rains/{self.rains[user]}/grab?{route}")
 
     def play(self) -> None:
         self.release.kubelet.join_network()
@@ -198,7 +207,7 @@ class Show:
     def check_nodes(self, wins: dict[int, int]) -> None:
         """The nodes give each of these winners the same packet again."""
         replies = self.release.kubelet.inside(
-            lambda: [self.call(user, "POST", "/v1/rains/show/grab") for user in wins])
+            lambda: [self.call(one, "POST", f"/v1/rains/{self.rains[one]}/grab") for one in wins])
         assert [(one.get("replayed"), one.get("amount")) for one in replies] == [
             (True, fen) for fen in wins.values()]
 
@@ -210,7 +219,7 @@ class Show:
 
         def missing() -> set[tuple[int, int]]:
             rows = self.release.kubelet.database.sql(
-                "SELECT user, owed_fen FROM v1_claims WHERE pool = 'show'", self.release.database)
+                "SELECT user, owed_fen FROM v1_claims", self.release.database)
             return wins.items() - {(int(user), int(fen)) for user, fen in rows}
         eventually(lambda: not missing(), 120, "every win in the store")
         audit = eventually(lambda: self.release.downpour("audit", "--json"), 120)

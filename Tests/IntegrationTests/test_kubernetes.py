@@ -39,8 +39,9 @@ def replaced(before, after):
 
 
 def check_hops(release, show):
-    # The gateway follows a change within seconds.
-    show.wait_for(50)
+    # An open rain keeps the slices of an earlier topology.
+    show.open_rain()
+    show.wait_for(20)
     before = release.counts_of_grabs()
     show.wait_for(150)
     hops, grabs = (new - old for new, old in zip(release.counts_of_grabs(), before, strict=True))
@@ -172,8 +173,10 @@ class TestNewCluster:
             release.database = "restored"
             url = release.kubelet.create_database(release.database)
             release.install(f"store.url={url},backup.claim=backups,backup.restore=latest")
-            assert release.downpour("rain", "list", "--state", "paused").split() == ["show"]
-            release.downpour("rain", "resume", "show")
+            paused = release.downpour("rain", "list", "--state", "paused").split()
+            assert set(paused) == set(show.rains.values())
+            for rain in paused:
+                release.downpour("rain", "resume", rain)
             show.check_nodes(saved)
             show.wins = saved
         show.check()

@@ -96,6 +96,7 @@ spec:
             failureThreshold: 450
           readinessProbe:
             httpGet: {path: /healthz, port: phones, scheme: {{ $scheme }}}
+            timeoutSeconds: 4
           lifecycle:
             # Balancers go on sending for some seconds after a pod has left its Service.
             preStop:

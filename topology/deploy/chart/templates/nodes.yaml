@@ -149,6 +149,7 @@ spec:
           readinessProbe:
             httpGet: {path: /servingz, port: admin}
             periodSeconds: 2
+            timeoutSeconds: 2
           volumeMounts:
             - {name: data, mountPath: /var/lib/downpour}
             - {name: topology, mountPath: /etc/downpour, readOnly: true}
