@@ -64,7 +64,7 @@ extension CapacityReport {
             " Counts include the lost nodes. " + $0
         }
         return
-            "Each count is the smallest that kept the SLO with one seed, with a CPU for each event "
+            "Each count is the smallest tried that kept the SLO with one seed, with a CPU for each event "
             + "loop and without a reserve." + (loss ?? "")
             + (needs.first?.ownLosses == nil
                 ? ""

@@ -58,7 +58,7 @@ public struct Equipment: Codable, Sendable, Hashable {
 
     var lines: [CapacityReport.Entry] {
         let home = homeUtilisation.map {
-            "its event loop is \(Text.percent($0)) busy; more nodes do not divide its work"
+            "its event loop is \(Text.percent($0)) busy; all chat and gifts pass through it"
         }
         // A stopping node closes its phones' sockets in the first four fifths of that time.
         let drain = returnMs.map {

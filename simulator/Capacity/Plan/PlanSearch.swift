@@ -200,7 +200,11 @@ struct PlanSearch {
         let later = needs.filter { $0.isUnfinished == true }.dropFirst()
             .count { replicas == 1 || $0.losses < replicas }
         let impacts = needs.count { $0.losses > 0 && $0.impact == nil }
-        let expected = (search?.triesLeft ?? 0) + later * (candidates.count + 2) + impacts
+        // A show's search usually ends with its first count.
+        let expected =
+            plan.isOfShow
+            ? later * candidates.count + (search?.enough == nil ? 1 : 0)
+            : (search?.triesLeft ?? 0) + later * (candidates.count + 2) + impacts
         progress(
             CapacityPlan.Progress(
                 line: "\(Text.count(nodes, "node")), \(lost) lost: \(text)",
