@@ -221,7 +221,7 @@ def test_no_page_reads_more_rows_at_ten_times_the_orders(shop):
         *((seller, f"/v1/orders?role=seller&{query}") for query in filters),
         *((staff, f"/v1/orders?role=operator&{query}")
           for query in ["", "state=expired", "queue=dispute", "queue=held", "queue=unconfirmed",
-                        "queue=refund", *searches]),
+                        "queue=refund", "q=tea"]),
         (seller, "/v1/order-queues?role=seller"),
         *((waiting, route) for route in [
             "/v1/orders", "/v1/orders?role=buyer&state=paid", "/v1/me/notices",

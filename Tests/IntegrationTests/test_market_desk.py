@@ -70,6 +70,8 @@ def test_a_seller_ships_from_the_table_and_an_operator_sees_a_stuck_refund(marke
     errors = []
 
     def visit(user, route):
+        for earlier in browser.contexts:
+            earlier.close()
         page = browser.new_page(locale="zh-CN", viewport=LAPTOP)
         page.on("pageerror", lambda error: errors.append(error))
         page.add_init_script(
