@@ -15,7 +15,6 @@ import pytest
 from playwright.sync_api import expect
 
 import test_market_storefront as storefront
-from market_shopping import key
 from node import eventually
 from test_market_show import count_down
 from test_market_storefront import ADDRESS, WAIT_MS, fact, fill, press, region
@@ -26,17 +25,13 @@ browser, demo = storefront.browser, storefront.demo
 LAPTOP, PHONE = {"width": 1366, "height": 768}, {"width": 390, "height": 844}
 TEA, DRESS, CUP, HEADPHONES = "明前龙井 100g", "法式碎花连衣裙", "龙泉青瓷杯", "无线降噪耳机"
 REVENUE = "成交额（已扣退款）"
-
-
-def call(url, token, method, path, body=None):
-    """A request to the demo's node."""
-    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json", **key()}
-    with closing(http.client.HTTPConnection(urlsplit(url).netloc, timeout=30)) as connection:
-        connection.request(method, f"/v1/{path}", body and json.dumps(body), headers)
-        reply = connection.getresponse()
-        content = json.load(reply)
-    assert reply.status == 200, content
-    return content
+# A show's pools give only to a socket that is in its room.
+TAP = """async ([url, token, room, verb, id]) => {
+  const { Downpour } = await import("/store/downpour.js");
+  const client = new Downpour({ url, getToken: async () => token });
+  await new Promise((done) => client.join(room, { onStatus: (now) => now === "live" && done() }));
+  return client[verb](id).finally(() => client.close());
+}"""
 
 
 class Evening:
@@ -52,8 +47,16 @@ class Evening:
         self.products = {one["title"]: one for one in self.host.get("/v1/me/products")["items"]}
 
     def staff(self, method, path, body=None):
-        ready = self.demo.ready
-        return call(ready["console"], ready["consoleToken"], method, path, body)
+        address = urlsplit(self.demo.ready["console"]).netloc
+        headers = {"Authorization": f"Bearer {self.demo.ready['consoleToken']}",
+                   "Content-Type": "application/json"}
+        with closing(http.client.HTTPConnection(address, timeout=30)) as connection:
+            connection.request(method, f"/v1/{path}", body and json.dumps(body), headers)
+            reply = connection.getresponse()
+            assert reply.status == 200, reply.read()
+
+    def tap(self, page, user, verb, pool):
+        return page.evaluate(TAP, [self.edge, user.token, self.show["room"], verb, pool])
 
     def put_up(self, title, is_started=True, **terms):
         product = self.products[title]["id"]
@@ -68,9 +71,9 @@ class Evening:
         eventually(lambda: user.get("/v1/me/wallet")["balance"], what="the play money")
         return user
 
-    def buy(self, user, sku, is_paid=True):
+    def buy(self, page, user, sku, is_paid=True):
         """Returns the order's id on the edge."""
-        won = call(self.edge, user.token, "POST", f"stock/{sku}/reserve", {"qty": 1})["order"]
+        won = self.tap(page, user, "reserve", sku)["order"]
         order = user.put(f"/v1/reservations/{won}")
         if is_paid:
             address = user.post("/v1/me/addresses", ADDRESS)["id"]
@@ -143,10 +146,9 @@ def put_up_goods(evening, page):
 def rain(evening, page, viewers):
     count_down(page, "发红包雨", "0", {"总金额（元）": "66", "红包个数": "10"})
     rains = region(page, "红包雨")
-    expect(rains).to_contain_text("已抢 0 / 10 个")
+    expect(rains).to_contain_text(re.compile("进行中.*已抢 0 / 10 个"))
     (name,) = page.evaluate("JSON.parse(localStorage['market.studio.rains']).ids")
-    won = [call(evening.edge, user.token, "POST", f"rains/{name}/grab")["amount"]
-           for user in viewers]
+    won = [evening.tap(page, user, "grab", name)["amount"] for user in viewers]
     expect(rains).to_contain_text(f"已抢 {len(won)} / 10 个已发出 ¥{sum(won) // 100}")
     look(page, "studio-rain")
     evening.staff("POST", f"rains/{name}/close")
@@ -196,11 +198,11 @@ def test_an_evening_in_the_studio_and_the_console(demo, open_page):
     look(page, "scheduled")
     tea, dress, cup = put_up_goods(evening, page)
     ann, bai, man = viewers = [evening.viewer(name) for name in ("安安", "老白", "小满")]
-    order = evening.buy(ann, tea["sku"])
-    evening.buy(bai, tea["sku"])
-    evening.buy(man, tea["sku"], is_paid=False)
-    evening.buy(man, cup["sku"])
-    evening.buy(bai, dress["variants"][1]["sku"])
+    order = evening.buy(page, ann, tea["sku"])
+    evening.buy(page, bai, tea["sku"])
+    evening.buy(page, man, tea["sku"], is_paid=False)
+    evening.buy(page, man, cup["sku"])
+    evening.buy(page, bai, dress["variants"][1]["sku"])
     expect(row(page, TEA)).to_contain_text("抢购中剩余 7 / 10已付款 2 · 待付款 1")
     expect(row(page, DRESS)).to_contain_text("S 剩 20 · M 剩 19 · L 剩 20")
     expect(row(page, CUP)).to_contain_text("已抢光")
