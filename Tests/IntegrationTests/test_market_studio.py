@@ -15,6 +15,7 @@ import pytest
 from playwright.sync_api import expect
 
 import test_market_storefront as storefront
+from market_shopping import key
 from node import eventually
 from test_market_show import count_down
 from test_market_storefront import ADDRESS, WAIT_MS, fact, fill, press, region
@@ -144,10 +145,11 @@ def put_up_goods(evening, page):
 
 
 def rain(evening, page, viewers):
-    count_down(page, "发红包雨", "0", {"总金额（元）": "66", "红包个数": "10"})
+    # The dialog's rain would end after 30 seconds.
+    terms = {"amount": 6_600, "count": 10, "countdown": 0, "seconds": 300}
+    name = evening.host.post(f"{evening.path}/rains", terms, key())["id"]
     rains = region(page, "红包雨")
     expect(rains).to_contain_text(re.compile("进行中.*已抢 0 / 10 个"))
-    (name,) = page.evaluate("JSON.parse(localStorage['market.studio.rains']).ids")
     won = [evening.tap(page, user, "grab", name)["amount"] for user in viewers]
     expect(rains).to_contain_text(f"已抢 {len(won)} / 10 个已发出 ¥{sum(won) // 100}")
     look(page, "studio-rain")
