@@ -1,3 +1,4 @@
+import DownpourClient
 import RouteTestSupport
 import Testing
 

@@ -154,7 +154,7 @@ package enum StarterFiles {
     /// It has no account yet, since each person chooses a password.
     private static let accounts = """
         # The staff's accounts, one a line. Each person runs a command like these, which asks for a
-        # password. Then run `install`, or send the nodes SIGHUP.
+        # password. Then run `install`.
         #
         #   downpour account lin --roles campaigns --wallets platform:promotions --refunds platform:orders --limit ¥2000 >> accounts.txt
         #   downpour account fay --roles finance --limit ¥20000 >> accounts.txt

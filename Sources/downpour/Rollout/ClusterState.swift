@@ -46,11 +46,12 @@ extension ClusterState {
     /// such as a certificate that ends soon, are often what a restart is for.
     package static let riskyWarnings = troublesOfOneNode.union([
         "node_rejected", "node_down", "link_broken", "shards_short", "store_down", "stop_prepared",
-        "token_rejected",
     ])
 
     /// These do not forbid stopping the very node that they are about.
-    private static let troublesOfOneNode: Set = ["node_unfit", "node_not_ready", "node_unasked"]
+    private static let troublesOfOneNode: Set = [
+        "node_unfit", "node_not_ready", "node_unasked", "token_rejected",
+    ]
 
     /// The problems that forbid stopping this node; with nil, those that forbid stopping any.
     package func obstacles(toStopping node: String? = nil) -> [Problem] {

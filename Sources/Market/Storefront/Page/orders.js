@@ -48,7 +48,6 @@ export function orderRow(order) {
   const isBuyer = order.buyer === me()?.id;
   const isDue = isBuyer && order.state === "reserved";
   return h("li.panel.stack", heading(order), amountLine(order),
-    !isBuyer && order.state === "paid" && order.address && h("p.note", addressText(order.address)),
     isDisputed(order) && h("p.note.text", order.dispute.reason), heldNote(order),
     (isDisputed(order) || order.deadline?.outcome === "unshipped") && order.deadline && h("small", deadlineFact(order).join(" ")),
     h("div.buttons.end", h(isDue ? "a.button.primary" : "a.button", { href: `#/orders/${order.id}` },
@@ -69,10 +68,9 @@ export async function orders(_, asked) {
   return [h("h1", t("Orders", "我的订单")), h("div.column",
     hasRole("seller") && h("nav.chips", h("a", { href: "#/orders", "aria-current": "true" }, t("Bought", "我买到的")), h("a", { href: "#/sold" }, t("Sold", "我卖出的"))),
     h("nav.chips", FILTERS.map(([filter, label]) => h("a", {
-      href: withQuery("#/orders", { role: query.role, room: query.room, ...filter }),
+      href: withQuery("#/orders", { role: query.role, ...filter }),
       "aria-current": ["state", "shipment", "dispute"].every((name) => query[name] === filter[name]) && "true",
     }, label))),
-    (hasRole("seller") || query.role === "seller") && h("p.buttons.end", h("a.button", { href: "#/order-sheets" }, t("Ship in bulk", "批量发货"))),
     await (query.shipment === "awaited" ? awaitedList(orderRow) : pagedList(withQuery("/v1/orders", query), orderRow, t("There are no orders here.", "暂无相关订单"))))];
 }
 
