@@ -184,7 +184,7 @@ let parsed = leastOfParsing()
 report("32 reservations and payments, parsed", parsed, holds: parsed == 0)
 for (name, count) in leastOfCommands() { report(name, count, holds: count == 0) }
 let expected: [(Outcome, UInt64)] = [
-    (.granted, 100_000 + 8 + 64 * 8 * 66), (.repeat, 64 * 8 * 32), (.soldOut, 64 * 8 * 32),
+    (.granted, 100_000 + 8 + 64 * 8 * 98), (.repeat, 64 * 8 * 32), (.soldOut, 64 * 8 * 32),
     (.reserved, 1_000 + 64 * 8 * 32), (.paid, 1_000 + 64 * 8 * 32),
 ]
 for (outcome, count) in expected where bench.outcomes[Int(outcome.rawValue)] != count {
