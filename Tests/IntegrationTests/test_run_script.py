@@ -127,6 +127,17 @@ def test_a_failure_in_the_background_fails_the_run(checkout):
     assert "b.yaml FAILED: seed 7" in lines and "a.yaml holds" not in lines
 
 
+@pytest.mark.parametrize("status", [0, 3])
+def test_the_tests_of_rules_run_beside_those_of_routes_and_still_count(checkout, status):
+    checkout.script("Tests/simulate", "true")
+    checkout.script(".build/release/AllocationTest", "true")
+    checkout.script(".build/release/downpourPackageTests.xctest", f"""
+        echo '<testsuites>{PASSED}</testsuites>' >"${{@: -1}}"
+        [[ $* == *--skip* ]] || {{ [[ $* != *Market* ]] || touch routes-ran; exit 0; }}
+        timeout 30 bash -c 'until [[ -e routes-ran ]]; do sleep 0.1; done' && exit {status}""")
+    assert checkout.run("--only", "unit", "--only", "simulate")[0] == status
+
+
 def test_a_failed_integration_test_is_shown_and_each_file_has_its_times(checkout):
     (checkout.root / "Tests/IntegrationTests/test_locks.py").write_text("""
 import subprocess, sys, pytest
