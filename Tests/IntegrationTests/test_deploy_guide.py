@@ -149,7 +149,10 @@ def test_the_guide_leads_to_a_local_grab_a_load_test_and_a_fourth_node(site):
 
     kept = output_of(shell, f"ssh -- root@{NGINX} 'cat /etc/nginx/nginx-nodes.conf~'")
     assert "# n3" in kept and "# n4" not in kept
-    assert output_of(shell, "live/install") == "the machines match the folder\n"
+    result, *advice = output_of(shell, "live/install").splitlines()
+    assert result == "the machines match the folder"
+    # This machine may have other CPUs than the guide's.
+    assert all("although its file says 4" in line for line in advice)
     again = output_of(shell, "live/install n1=root@10.0.0.11")
     assert "keeps its settings" in again and "systemctl restart downpour@n1" in again
     assert shell.run("live/install n5=root@10.0.0.14")[0] == 65
