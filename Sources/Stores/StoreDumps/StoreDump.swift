@@ -1,4 +1,5 @@
 import Arbiters
+import EdgeLedger
 import EdgeReconciler
 import EdgeStores
 import MySQLClient
@@ -135,7 +136,10 @@ public final class StoreDump: @unchecked Sendable {
         var writer = RowsWriter(engine, emit: emit)
         for source in sources {
             writer.begin(source.part, version: source.version)
-            for table in source.part.tables(engine) {
+            // The previous release rejects a table that it does not know.
+            let later = StoreSchema.tables.filter { source.part == .store && $0.schema > schema }
+            for table in source.part.tables(engine)
+            where !later.contains(where: { $0.name == table }) {
                 if withoutStore, source.part == .store, !SeparateStore.tables.contains(table) {
                     continue
                 }
