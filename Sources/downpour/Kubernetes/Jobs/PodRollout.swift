@@ -5,7 +5,7 @@ import TopologyFiles
 
 /// Takes the planner's steps on a release's pods.
 struct PodRollout {
-    /// A Job that waited for good would begin to restart nodes at a time that nobody has chosen.
+    /// Without a time limit, a Job could begin to restart nodes when no operator expects it.
     private static let patience = Duration.seconds(30 * 60)
 
     let wanted: TopologyFile
