@@ -278,22 +278,28 @@ def test_many_transactions_at_once_all_run_in_order(start, stack):
 
 def test_a_viewers_grab_is_shed_and_the_viewer_stays(start, stack):
     node = start(*BRIEFLY)
-    viewer = open_socket(stack, node)
-    viewer.send(connect("viewer"))
-    assert "connect" in reply_to(viewer, 1)
+    # Any one place in a crowd may be served, even the last, once those before it have been shed.
+    viewers = {place: open_socket(stack, node) for place in range(0, SIZE, 97)}
+    for place, viewer in viewers.items():
+        viewer.send(connect(f"viewer-{place}"))
+        assert "connect" in reply_to(viewer, 1)
     phones, requests = connections(stack, node), grabs()
     call = {"method": "rain.grab", "data": {"id": "rain"}}
     with frozen(node):
-        send_each(phones, requests)
-        viewer.send(message(id=2, rpc=call))
-    error = reply_to(viewer, 2)["error"]
-    assert (error["code"], error["temporary"]) == (503, True)
-    wait_ms(error["message"])
+        for place, phone in enumerate(phones):
+            phone.send(requests[place])
+            if place in viewers:
+                viewers[place].send(message(id=2, rpc=call))
+    errors = {viewer: reply_to(viewer, 2).get("error") for viewer in viewers.values()}
     for phone in phones:
         phone.read()
-    viewer.send(message(id=3, rpc=call))
-    result = reply_to(viewer, 3)["rpc"]["data"]
-    assert (result["outcome"], result.get("replayed")) == ("granted", None)
+    assert any(errors.values())
+    for viewer in filter(errors.get, errors):
+        assert (errors[viewer]["code"], errors[viewer]["temporary"]) == (503, True)
+        wait_ms(errors[viewer]["message"])
+        viewer.send(message(id=3, rpc=call))
+        result = reply_to(viewer, 3)["rpc"]["data"]
+        assert (result["outcome"], result.get("replayed")) == ("granted", None)
 
 
 def test_a_connect_that_waits_too_long_is_closed_with_the_time_to_come_back(start, stack):
