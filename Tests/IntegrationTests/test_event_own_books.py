@@ -125,9 +125,9 @@ def python(directory, request):
     return start
 
 
-def test_the_program_is_short_and_the_chinese_page_has_the_same_code():
+def test_the_program_is_short_and_the_chinese_page_has_the_same_examples():
     assert len(PROGRAM.splitlines()) <= 105
-    assert blocks("OwnBooksChinese.md") == blocks("OwnBooks.md")
+    assert blocks("OwnBooksChinese.md") == [EXAMPLE, CI_SCRIPT, CI_TEST]
 
 
 def test_the_guides_example_prints_and_books_what_it_says(directory, shell):

@@ -232,7 +232,7 @@ def test_the_index_leads_to_the_shop_whose_index_lists_its_pages():
 
 def test_the_upgrade_notes_are_for_this_version():
     version = downpour("--version").stdout.strip()
-    assert f"| this one | {version} |" in (MANUAL / "operating/Upgrading.md").read_text()
+    assert f"| {version}, this one |" in (MANUAL / "operating/Upgrading.md").read_text()
 
 
 def first_cells(page, pattern):
@@ -256,7 +256,8 @@ def test_the_reference_has_exactly_the_flags_of_the_node():
 def test_the_reference_has_exactly_the_subcommands():
     listing = downpour("--help").stdout.partition("SUBCOMMANDS:")[2]
     subcommands = set(re.findall(r"^  ([a-z]+)  ", listing, re.MULTILINE))
-    assert first_cells("reference/CommandLine.md", "[a-z]+") == subcommands
+    cells = re.findall(r"^\| (`.*?) \|", (MANUAL / "reference/CommandLine.md").read_text(), re.M)
+    assert set(re.findall(r"`([a-z]+)`", " ".join(cells))) == subcommands
 
 
 def test_the_reference_has_every_metric_of_a_node(shared, directory):

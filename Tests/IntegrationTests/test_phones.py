@@ -31,7 +31,7 @@ browser, proxies = console.browser, test_front_export.proxies
 SOURCE = ROOT / "Sources/JavaScript"
 SIGNED = {"DOWNPOUR_TOKEN_KEY": tokens.KEY}
 WAIT_MS = 90_000
-GAME = 1  # The place of the game among the manual's examples in each language.
+GAME = SOURCE / "example"
 
 
 def run(folder, name, *arguments, **env):
@@ -76,8 +76,8 @@ def example(language, page="Phones.md", place=0):
     return re.findall(rf"^```{language}\n(.*?)^```", text, re.DOTALL | re.MULTILINE)[place]
 
 
-def write_example(path, node, place=0, page="Phones.md"):
-    text = example(path.suffix[1:], page, place)
+def write_example(path, node, text=None):
+    text = text or example(path.suffix[1:])
     path.write_text(text.replace("https://live.example.com", url_of(node)))
 
 
@@ -126,8 +126,8 @@ def test_the_package_is_typed_and_small(app):
 def test_the_examples_are_short_and_the_same_in_chinese():
     assert example("html").count("\n") <= 20
     assert (example("js") + example("xml")).count("\n") <= 20
-    texts = "No rain yet|Grab(?=\")|Paused(?=\")|No luck this time|The result is not available yet"
-    examples = ("html", 0), ("js", 0), ("xml", 0), ("html", GAME), ("js", GAME), ("sh", -1)
+    texts = "No rain yet|Grab(?=\")"
+    examples = ("html", 0), ("js", 0), ("xml", 0), ("sh", -1)
     for language, place in examples:
         chinese = re.sub("[一-鿿]+", "", example(language, "PhonesChinese.md", place))
         assert chinese == re.sub(texts, "", example(language, place=place))
@@ -162,7 +162,7 @@ def test_the_scenarios_and_the_manuals_mini_program_and_game(app, start_node):
     # Some scenarios do not retry, so a slow machine must not make the node shed.
     node = start_node("--room-guests", env=SIGNED | {"DOWNPOUR_REQUEST_TIMEOUT": "30s"})
     write_example(app / "page.js", node)
-    (app / "game-rules.mjs").write_text(example("js", place=GAME))
+    (app / "game-rules.mjs").write_text((GAME / "game.js").read_text())
     scripts = [["requests"], ["connection"], ["sleep"],
                *[["mini-program", name] for name in ("wx", "tt", "uni")],
                ["game", *game_commands()], ["random", SEED, 8, 60]]
@@ -242,11 +242,10 @@ def test_phones_use_their_own_of_six_nodes_and_leave_a_frozen_one(app, directory
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("page", ["Phones.md", "PhonesChinese.md"])
-def test_the_manuals_game_shows_the_wins_at_its_end(app, site, start_node, browser, page):
+def test_the_manuals_game_shows_the_wins_at_its_end(app, site, start_node, browser):
     node = start_node(env=SIGNED | {"DOWNPOUR_CORS_ORIGINS": site})
     for name in "game.js", "game.html":
-        write_example(app / name, node, GAME, page)
+        write_example(app / name, node, (GAME / name).read_text())
     tab, errors = browser.new_page(), []
     tab.on("pageerror", lambda error: errors.append(error))
     tab.goto(f"{site}/game.html")
