@@ -445,9 +445,9 @@ targets += layer(
             "HTTPCalls", "NodeRuntime", "Pools", "Quantities", "Rooms", "ArgumentParser", "Logging"
         ),
         module(
-            "CLIKubernetes", at: "Kubernetes", uses: "CLIShared", "CLITopology", "COpenSSL",
-            "EdgeAdmin", "EdgeCluster", "EdgeTypes", "HTTPCalls", "Rollout", "StrictYAML",
-            "TopologyFiles", "ArgumentParser"),
+            "CLIKubernetes", at: "Kubernetes", uses: "CLIShared", "CLIStore", "CLITopology",
+            "COpenSSL", "EdgeAdmin", "EdgeCluster", "EdgeTypes", "HTTPCalls", "Rollout",
+            "StrictYAML", "TopologyFiles", "ArgumentParser"),
         module(
             "CLIDemo", at: "Demo", uses: "Authentication", "CLILoad", "CLIPools", "CLIShared",
             "CLIStore", "Audit",

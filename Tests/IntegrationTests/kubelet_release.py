@@ -43,6 +43,8 @@ class Release:
             "name": namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
         self.values = kubelet.directory / "values.json"
         self.values.write_text(json.dumps(VALUES))
+        # What the last deployment has set beside that file.
+        self.changes: list[str] = []
 
     def kubectl(self, *words: object) -> str:
         return self.kubelet.kubectl("--namespace", self.namespace, *words)
@@ -54,19 +56,28 @@ class Release:
         assert not check or result.returncode == 0, result.stderr + self.report()
         return result
 
-    def install(self, values: str, *options: object) -> None:
-        self.helm("install", "downpour", CHART, "--values", self.values, "--set", values, "--wait",
-                  *options)
+    def deploy(self, changes: list[str], *options: object, rejection: str = "") -> None:
+        """The guide's one command. With a rejection, it must fail and say that."""
+        result = self.helm("upgrade", "--install", "downpour", CHART, "--values", self.values,
+                           *(f"--set={one}" for one in changes), "--wait", *options,
+                           check=not rejection)
+        assert not rejection or (result.returncode and rejection in result.stderr), result.stderr
+        if not rejection:
+            self.changes = changes
+
+    def install(self, values: str, *options: object, rejection: str = "") -> None:
+        self.deploy([values], *options, rejection=rejection)
+
+    def uninstall(self) -> None:
+        self.helm("uninstall", "downpour", "--wait", "--cascade=foreground")
 
     def upgrade(self, values: str) -> None:
-        self.helm("upgrade", "downpour", CHART, "--reuse-values", "--set", values, "--wait")
+        self.deploy([*self.changes, values])
 
     def rejects(self, values: str, message: str) -> None:
         """The upgrade fails, says why, and replaces no pod."""
         before = self.pods()
-        result = self.helm("upgrade", "downpour", CHART, "--reuse-values", "--set", values,
-                           check=False)
-        assert result.returncode != 0 and message in result.stdout + result.stderr, result.stderr
+        self.deploy([*self.changes, values], rejection=message)
         assert self.pods() == before
 
     def report(self) -> str:

@@ -53,6 +53,10 @@ def test_all_options_together_give_a_valid_topology_and_the_same_pods(directory)
     assert {"name": "DOWNPOUR_SEGMENT_BYTES", "value": "67108864"} in node["env"]
     # One Job for the store, and one for each node.
     assert sum(name.startswith("downpour-restore-") for _, name in objects) == 6
+    # An attempt after a failed one is an upgrade, and a rollback must restore nothing.
+    for job, when in (("restore-0", "pre"), ("recover", "post")):
+        hooks = objects["Job", f"downpour-{job}"]["metadata"]["annotations"]["helm.sh/hook"]
+        assert hooks == f"{when}-install,{when}-upgrade"
     [job] = objects["ServiceMonitor", "downpour"]["spec"]["endpoints"][0]["relabelings"][:1]
     down = objects["PrometheusRule", "downpour"]["spec"]["groups"][0]["rules"][0]
     assert f'job="{job["replacement"]}"' in down["expr"]

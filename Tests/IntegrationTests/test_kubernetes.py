@@ -38,9 +38,10 @@ def replaced(before, after):
     return sorted(name for name in before if after.get(name) != before[name])
 
 
-def check_hops(release, show):
-    # An open rain keeps the slices of an earlier topology.
-    show.open_rain()
+def check_hops(release, show, in_new_rain=True):
+    # Without peakCores, an open rain keeps the slices of an earlier topology.
+    if in_new_rain:
+        show.open_rain()
     show.wait_for(20)
     before = release.counts_of_grabs()
     show.wait_for(150)
@@ -83,10 +84,12 @@ class TestNewCluster:
 
     def test_it_grows_and_shrinks_without_a_restart(self, release, show):
         before = release.pods()
+        release.upgrade("peakCores=5")
+        show.open_rain()
         release.upgrade("nodes=5")
         assert [node["shards"] > 0 for node in release.status()["nodes"]] == [True] * 5
-        check_hops(release, show)
-        release.upgrade("nodes=3")
+        check_hops(release, show, in_new_rain=False)
+        release.upgrade("nodes=3,peakCores=null")
         assert release.pods() == before
         show.check()
 
@@ -108,7 +111,8 @@ class TestNewCluster:
                for name in ("ADMIN_TOKEN", "ADMIN_READ_TOKEN", "TOKEN_KEY")}
         release.kubectl("patch", "secret", "downpour", "--patch", json.dumps({"stringData": new}))
         for pod in before:
-            eventually(lambda: "DOWNPOUR_TOKEN_KEY" in release.kubectl("logs", pod), 300)  # noqa: B023
+            eventually(lambda pod=pod: release.kubectl("logs", pod).count(
+                '"replaced a secret"') == len(new), 300)
         show.key = new["DOWNPOUR_TOKEN_KEY"]
         show.check()
         assert release.pods() == before
@@ -132,10 +136,13 @@ class TestNewCluster:
             lambda: ssl.get_server_certificate(gateway)) == renewed, 300)
         show.check()
 
-    def test_a_rollback_mends_an_upgrade_that_is_stuck(self, release, show):
+    def test_a_rollback_mends_an_upgrade_that_was_stuck_and_killed(self, release, show):
         before = release.pods()
-        release.helm("upgrade", "downpour", CHART, "--reuse-values", "--timeout=90s", "--set",
-                     "resources.requests.cpu=1000", check=False)
+        run(*release.kubelet.enter, "sh", "-c", f"""
+            helm -n shows upgrade downpour {CHART} --reuse-values --timeout 9m \\
+                --set resources.requests.cpu=777 &
+            until kubectl -n shows get pods -o json | grep -q '"cpu": "777"'; do sleep 2; done
+            kill -KILL $!""")
         eventually(lambda: "(Pending)" in release.kubectl("logs", "job/downpour-apply"), 300)
         release.helm("rollback", "downpour", "--wait")
         assert replaced(before, release.pods()) == ["downpour-0"]
@@ -152,6 +159,14 @@ class TestNewCluster:
         show.check()
         assert all(node["copies"] > 0 for node in release.status()["nodes"])
 
+    def test_it_is_uninstalled_and_installed_again_on_its_volumes(self, release, show):
+        values = f"store.url={release.store_url}"
+        with show.turn:
+            release.uninstall()
+            release.install(values + ",nodes=2", rejection="downpour-2 still have shards")
+            release.install(values)
+        show.check()
+
     def test_a_backup_is_restored_into_a_new_database_and_new_volumes(self, release, show):
         release.kubelet.apply({
             "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"},
@@ -166,13 +181,17 @@ class TestNewCluster:
         *_, name, _, _, _, kept = release.kubectl("logs", "job/second").split()
         assert name == kept + ";"
         show.check()
+        release.rejects("backup.restore=latest", "a restore needs all nodes gone")
         with show.turn:
-            release.helm("uninstall", "downpour", "--wait", "--cascade=foreground")
-            release.kubectl("delete", "pvc", "-l", "app=downpour")
-            release.kubelet.add_volumes(3)
+            release.uninstall()
             release.database = "restored"
             url = release.kubelet.create_database(release.database)
-            release.install(f"store.url={url},backup.claim=backups,backup.restore=latest")
+            values = f"store.url={url},backup.claim=backups,backup.restore=latest"
+            # This attempt has filled the database, and the next goes on from there.
+            release.install(values, rejection="data-downpour-0 is not empty")
+            release.kubectl("delete", "jobs,pvc", "-l", "app=downpour")
+            release.kubelet.add_volumes(3)
+            release.install(values)
             paused = release.downpour("rain", "list", "--state", "paused").split()
             assert set(paused) == set(show.rains.values())
             for rain in paused:

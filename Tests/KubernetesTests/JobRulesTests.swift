@@ -40,6 +40,17 @@ struct ValuesCheckTests {
         #expect(try problems(topology(zones: ["a", "b"]), after: zoned).count == 1)
     }
 
+    @Test("an installation on the volumes of an earlier one needs all of its nodes")
+    func reinstallation() throws {
+        let (three, two) = (try topology(), try topology(zones: ["pod-0", "pod-1"]))
+        let nodes = ["n0", "n1", "n2"]
+        #expect(ValuesCheck.problems(installed: three, wanted: three, uninstalled: nodes) == [])
+        #expect(
+            ValuesCheck.problems(installed: three, wanted: two, uninstalled: nodes) == [
+                "the volumes of n2 still have shards; install with `nodes: 3`, and shrink afterwards"
+            ])
+    }
+
     @Test("no image closes the way back unasked, and no rollback undoes a finished upgrade")
     func protocols() {
         func problem(_ pin: Int?, spoken: Int, newImage: Bool, newest: Int = 27) -> String {

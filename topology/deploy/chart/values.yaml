@@ -24,6 +24,9 @@ nodes: 3
 copies: 2
 # The event loops of each node.
 cores: 2
+# The event loops of the cluster at its largest. With it, a large rain or sale that is created before
+# the cluster grows keeps its grabs local; see "The peak layout" in the manual's LocalGrabs.md.
+peakCores: null
 
 # These four can never change.
 cluster: live
@@ -54,7 +57,7 @@ tls:
 clusterDomain: cluster.local
 
 storage:
-  # Both are fixed at the installation.
+  # Both are fixed at the installation. Without a class, Kubernetes must have a default one.
   size: 100Gi
   className: ""
 
@@ -99,7 +102,7 @@ backup:
   keep: 7
   # True if you move the ledger's export files away, and keep them yourself.
   movedExports: false
-  # For `helm install` only: the name of a backup on that claim, or `latest`.
+  # The name of a backup on that claim, or `latest`. Set it for one run, after `helm uninstall`.
   restore: ""
 
 networkPolicy:

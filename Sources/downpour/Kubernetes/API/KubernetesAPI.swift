@@ -101,6 +101,11 @@ struct KubernetesAPI {
                     return reply
                 }
                 problem = (try? Self.decode(reply) as Status)?.message ?? "status \(reply.status)"
+                if reply.status == 401 {
+                    problem =
+                        "Helm has stopped waiting, and removed this Job's account. To go on, run "
+                        + "`helm upgrade` again, with a longer --timeout"
+                }
                 // A role that Helm has just made may not be in force yet.
                 guard reply.status >= 500 || [403, 429].contains(reply.status) else { break }
             } catch {

@@ -21,6 +21,10 @@ struct ConfigMapObject: Decodable {
     let data: [String: String]?
 }
 
+struct ClaimObject: Decodable {
+    let metadata: ObjectMetadata
+}
+
 struct StatefulSetObject: Decodable {
     struct Spec: Decodable {
         let serviceName: String?

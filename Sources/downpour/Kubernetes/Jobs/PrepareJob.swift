@@ -12,28 +12,39 @@ struct PrepareJob: AsyncParsableCommand {
     @Option(help: "The release's name.") var release: String
     @Option(help: "The names in the nodes' certificates, with commas.") var names: String
     @Flag(help: "The values turn TLS on.") var tls = false
-    @Option(help: "For a restore: create each node's claim with this spec, in JSON.")
-    var claim: String?
     @OptionGroup var topology: TopologyOption
 
     /// In the Secret of an authority that this Job has made: the names that it may certify.
     private static let permittedKey = "permitted"
 
     func run() async throws {
-        let (api, wanted) = (try KubernetesAPI(), try topology.read())
-        let installed: ConfigMapObject? = try await api.get(.configmaps, release)
-        if let text = installed?.data?["topology.yaml"] {
-            let problems = ValuesCheck.problems(
-                installed: try TopologyFile.read(text, file: "the ConfigMap \(release)").topology,
-                wanted: wanted.topology)
-            guard problems.isEmpty else { throw JobFailure(problems.joined(separator: "\n")) }
-        }
+        let api = try KubernetesAPI()
+        try await checkValues(api)
         try await takeOver(api)
         // A Job goes on after Helm's timeout, and must not work against the new values.
-        for job in ["shrink", "apply"] { try await api.delete(.jobs, "\(release)-\(job)") }
+        for job in ["shrink", "recover", "apply"] {
+            try await api.delete(.jobs, "\(release)-\(job)")
+        }
         try await createSecrets(api)
         try await createAuthority(api)
-        if let claim { try await createClaims(claim, for: wanted.nodeNames, api) }
+    }
+
+    /// The ConfigMap outlives the release, and counts for as long as the volumes do.
+    private func checkValues(_ api: KubernetesAPI) async throws {
+        let map: ConfigMapObject? = try await api.get(.configmaps, release)
+        guard let text = map?.data?["topology.yaml"] else { return }
+        let installed = try TopologyFile.read(text, file: "the ConfigMap \(release)")
+        let claims: [ClaimObject] = try await api.list(.persistentvolumeclaims, app: release)
+        let holders = installed.nodeNames.filter { node in
+            claims.contains { $0.metadata.name == "data-" + node }
+        }
+        guard !holders.isEmpty else { return }
+        let sets: [StatefulSetObject] = try await api.list(.statefulsets)
+        let isUninstalled = !sets.contains { $0.spec.serviceName == release + "-nodes" }
+        let problems = ValuesCheck.problems(
+            installed: installed.topology, wanted: try topology.read().topology,
+            uninstalled: isUninstalled ? holders : [])
+        guard problems.isEmpty else { throw JobFailure(problems.joined(separator: "\n")) }
     }
 
     /// Keeps Kubernetes from restarting the pods of 0.9.0's manifest by its own timer.
@@ -97,20 +108,5 @@ struct PrepareJob: AsyncParsableCommand {
         Console.say(
             "the authority now also covers \(added.joined(separator: ", ")); give its new tls.crt "
                 + "to back ends and browsers")
-    }
-
-    /// Helm deletes a hook's object before it creates it, so a claim must never be a hook.
-    private func createClaims(_ spec: String, for nodes: [String], _ api: KubernetesAPI)
-        async throws
-    {
-        let pods: [PodObject] = try await api.list(.pods, app: release)
-        guard pods.isEmpty else {
-            throw JobFailure("nodes of \(release) still run; a restore needs all of them gone")
-        }
-        let fields = ["spec": try JSONSerialization.jsonObject(with: Data(spec.utf8))]
-        for node in nodes {
-            let labels = ["app": release]
-            try await api.create(.persistentvolumeclaims, "data-" + node, labels: labels, fields)
-        }
     }
 }

@@ -3,8 +3,12 @@ import EdgeTypes
 
 /// Rejects values that the cluster cannot take, before Helm changes anything.
 enum ValuesCheck {
-    /// - Parameter installed: the topology of the release's last values, or of 0.9.0's manifest.
-    static func problems(installed: Topology, wanted: Topology) -> [String] {
+    /// - Parameters:
+    ///   - installed: the topology of the release's last values, or of 0.9.0's manifest.
+    ///   - uninstalled: the nodes whose volumes `helm uninstall` has left. They cannot be emptied.
+    static func problems(installed: Topology, wanted: Topology, uninstalled: [String] = [])
+        -> [String]
+    {
         func zones(_ topology: Topology) -> String {
             let all = Set(topology.regions.flatMap(\.nodes).map(\.zone))
             let named = all.filter { $0.wholeMatch(of: /pod-\d+/) == nil }
@@ -17,6 +21,13 @@ enum ValuesCheck {
         var problems = fixed.filter { $0.value(installed) != $0.value(wanted) }.map {
             "`\($0.key)` cannot change from \($0.value(installed)) to \($0.value(wanted)); "
                 + "set it back"
+        }
+        let names = wanted.regions.flatMap(\.nodes).map(\.name)
+        let dropped = uninstalled.filter { !names.contains($0) }
+        if problems.isEmpty, !dropped.isEmpty {
+            problems.append(
+                "the volumes of \(dropped.joined(separator: ", ")) still have shards; install with "
+                    + "`nodes: \(installed.regions.flatMap(\.nodes).count)`, and shrink afterwards")
         }
         if installed.arbiter != wanted.arbiter {
             problems.append(

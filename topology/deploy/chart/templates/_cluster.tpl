@@ -25,6 +25,9 @@ version: 1
 cluster: {{ quote .Values.cluster }}
 shards: {{ .Values.shards }}
 cores: {{ .Values.cores }}
+{{- with .Values.peakCores }}
+peak-cores: {{ . }}
+{{- end }}
 loop-ports: 7610
 replicas: {{ .Values.copies }}
 arbiter: store

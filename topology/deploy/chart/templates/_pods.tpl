@@ -124,16 +124,20 @@ nodeAffinity:
 {{- end }}
 {{- end }}
 
-{{/* Takes `root`, `name`, `events` and `weight`. A hook's Job stays for a day, for its log. */}}
+{{/*
+Takes `root`, `name`, `events` and `weight`. A hook's Job stays for a day, for its log. With
+`hasClaims` it stays only if it fails, because its pod keeps a claim from being deleted.
+*/}}
 {{- define "downpour.hookJob" -}}
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ .root.Release.Name }}-{{ .name }}
+  labels: {app: {{ .root.Release.Name }}}
   annotations:
     helm.sh/hook: {{ .events }}
     helm.sh/hook-weight: {{ quote .weight }}
-    helm.sh/hook-delete-policy: before-hook-creation
+    helm.sh/hook-delete-policy: before-hook-creation{{ if .hasClaims }},hook-succeeded{{ end }}
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   ttlSecondsAfterFinished: 86400

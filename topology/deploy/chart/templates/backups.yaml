@@ -40,12 +40,17 @@ spec:
               configMap: {name: {{ $name }}}
             {{- include "downpour.secretVolumes" (dict "root" . "isEarly" false) | nindent 12 }}
 {{- end }}
-{{- if and .Values.backup.restore .Release.IsInstall }}
+{{- /* Not only at an installation: after one that has failed, Helm's next attempt is an upgrade. */}}
+{{- if .Values.backup.restore }}
 {{- /* The store comes first. Unless it is empty, no volume is written. */}}
 {{- range $place, $node := prepend (include "downpour.nodes" . | fromJsonArray) dict }}
 ---
-{{ include "downpour.hookJob" (dict "root" $ "name" (printf "restore-%d" $place) "events" "pre-install" "weight" (add 2 $place)) }}
+{{ include "downpour.hookJob" (dict "root" $ "name" (printf "restore-%d" $place) "events" "pre-install,pre-upgrade" "weight" (add 2 $place) "hasClaims" true) }}
+      {{- if $node }}
       automountServiceAccountToken: false
+      {{- else }}
+      serviceAccountName: {{ $name }}-job
+      {{- end }}
       {{- with $node.zone }}
       affinity:
         {{- include "downpour.inZone" . | nindent 8 }}
@@ -57,8 +62,11 @@ spec:
             - restore
             - /backups
             - {{ quote $.Values.backup.restore }}
+            - --release={{ $name }}
             {{- with $node.name }}
             - --node={{ . }}
+            {{- else }}
+            - {{ print "--claim=" (include "downpour.claimSpec" $ | fromYaml | toJson) | quote }}
             {{- end }}
           env:
             {{- include "downpour.secretVariables" $ | nindent 12 }}

@@ -1,7 +1,6 @@
 {{- $name := .Release.Name -}}
 {{- $before := "pre-install,pre-upgrade,pre-rollback" -}}
 {{- $after := "post-install,post-upgrade,post-rollback" -}}
-{{- $restores := and .Values.backup.restore .Release.IsInstall -}}
 {{- $sets := list }}{{ range include "downpour.sets" . | fromJsonArray }}{{ $sets = append $sets .name }}{{ end -}}
 {{- define "downpour.duringHooks" -}}
 annotations:
@@ -34,10 +33,8 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
   - {apiGroups: [apps], resources: [statefulsets], verbs: [list]}
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get, patch], resourceNames: [{{ $name }}]}
-  - {apiGroups: [batch], resources: [jobs], verbs: [delete], resourceNames: [{{ $name }}-apply, {{ $name }}-shrink]}
-  {{- if $restores }}
-  - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create]}
-  {{- end }}
+  - {apiGroups: [batch], resources: [jobs], verbs: [delete], resourceNames: [{{ $name }}-shrink, {{ $name }}-recover, {{ $name }}-apply]}
+  - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list{{ if .Values.backup.restore }}, create{{ end }}]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -72,18 +69,15 @@ data:
             {{- if .Values.tls.enabled }}
             - --tls
             {{- end }}
-            {{- if $restores }}
-            - {{ print "--claim=" (include "downpour.claimSpec" . | fromYaml | toJson) | quote }}
-            {{- end }}
           volumeMounts:
             - {name: topology, mountPath: /etc/downpour, readOnly: true}
       volumes:
         {{- include "downpour.topologyOfValues" . | nindent 8 }}
 ---
-# Tries the nodes' image and settings. Then it empties the nodes whose pods Helm is about to remove.
-{{ include "downpour.hookJob" (dict "root" . "name" "shrink" "events" $before "weight" 1) }}
-      serviceAccountName: {{ $name }}-job
-      initContainers:
+# Tries the nodes' image and settings. As an init container, it would have no log in Helm's output.
+{{ include "downpour.hookJob" (dict "root" . "name" "check" "events" $before "weight" 1) }}
+      automountServiceAccountToken: false
+      containers:
         - name: check-config
           image: {{ include "downpour.image" . | quote }}
           command: [downpour]
@@ -100,6 +94,14 @@ data:
             - {name: topology, mountPath: /etc/downpour, readOnly: true}
             {{- include "downpour.secretMounts" . | nindent 12 }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+      volumes:
+        {{- include "downpour.topologyOfValues" . | nindent 8 }}
+        {{- include "downpour.secretVolumes" (dict "root" . "isEarly" true) | nindent 8 }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+---
+# Empties the nodes whose pods Helm is about to remove.
+{{ include "downpour.hookJob" (dict "root" . "name" "shrink" "events" $before "weight" 1000) }}
+      serviceAccountName: {{ $name }}-job
       containers:
         - name: shrink
           {{- include "downpour.tool" . | nindent 10 }}
@@ -118,15 +120,21 @@ data:
       volumes:
         {{- include "downpour.topologyOfValues" . | nindent 8 }}
         {{- include "downpour.secretVolumes" (dict "root" . "isEarly" true) | nindent 8 }}
-        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+{{- /* Helm repeats a revision's hooks when it rolls back to it, and that must restore nothing. */}}
+{{- $jobs := list (dict "name" "apply" "events" $after "weight" 1) }}
+{{- if .Values.backup.restore }}
+  {{- $jobs = append $jobs (dict "name" "recover" "events" "post-install,post-upgrade" "weight" 0) }}
+{{- end }}
+{{- range $job := $jobs }}
+{{- with $ }}
 ---
 # Gives new nodes their shards, and restarts the pods that are out of date.
-{{ include "downpour.hookJob" (dict "root" . "name" "apply" "events" $after "weight" 0) }}
+{{ include "downpour.hookJob" (set $job "root" .) }}
       serviceAccountName: {{ $name }}-job
       containers:
         - name: apply
           {{- include "downpour.tool" . | nindent 10 }}
-          args: [apply, --release={{ $name }}{{ if $restores }}, --recover{{ end }}]
+          args: [apply, --release={{ $name }}{{ if eq $job.name "recover" }}, --recover{{ end }}]
           env:
             {{- include "downpour.jobVariables" . | nindent 12 }}
           volumeMounts:
@@ -135,3 +143,5 @@ data:
       volumes:
         {{- include "downpour.topologyOfValues" . | nindent 8 }}
         {{- include "downpour.secretVolumes" (dict "root" . "isEarly" false) | nindent 8 }}
+{{- end }}
+{{- end }}

@@ -3,6 +3,8 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
+  # The next installation compares its values with it, if the volumes are still there.
+  annotations: {helm.sh/resource-policy: keep}
 data:
   topology.yaml: |
     {{- include "downpour.topology" . | nindent 4 }}
