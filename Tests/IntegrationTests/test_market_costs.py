@@ -139,7 +139,7 @@ class Shop:
         ids = (f"(SELECT {first} + a.i * 50 + b.i AS n FROM ({digits}) a, ({digits}) b "
                f"WHERE a.i * 50 + b.i < {count}) ids")
         kept = ("checkout_id, seller_id, listing_id, title, quantity, price, deposit, commission, "
-                "state, nonce, paid_by, is_shipped, wake_ms, changed_ms")
+                "state, nonce, paid_by, is_shipped, wake_ms, changed_ms, refunded_fen")
         copies = [
             f"INSERT INTO market_{table} ({name}, {columns}) SELECT n, {values or columns} "
             f"FROM {ids}, market_{table} WHERE {name} = {order['id']}"
@@ -208,6 +208,8 @@ def test_no_page_reads_more_rows_at_ten_times_the_orders(shop):
                        (shop.ship, buyers[1:]), (shop.complete, buyers[2:])]:
         for buyer in some:
             step(buyer)
+    seller.post(path(shipped.order, "refunds"), {"amount": 100}, key())
+    eventually(lambda: shipped.get(path(shipped.order))["refunded"])
     seller.delete(f"/v1/sales/{shop.sale['id']}")
     shop.sql("UPDATE market_sales SET room = 'hall'")
     tea = f"/v1/products/{shop.tea['id']}"
@@ -257,9 +259,12 @@ def test_no_page_reads_more_rows_at_ten_times_the_orders(shop):
         # The totals are right while the orders are being added up, and afterwards.
         for _ in range(2):
             (sale,) = seller.get("/v1/me/sales")["items"]
-            assert (sale["paid"], sale["revenue"]) == (orders + 3, (orders + 3) * FEN)
+            refunded = (orders // 2 + 1) * 100
+            assert (sale["paid"], sale["revenue"], sale["refunded"]) == (
+                orders + 3, (orders + 3) * FEN - refunded, refunded)
             assert seller.get("/v1/me/products")["items"][0]["stock"] == 90_000 - orders - 3
-            shop.wait_for_none("market_orders WHERE tally <> state")
+            shop.wait_for_none(
+                "market_orders WHERE tally <> state OR tallied_refund <> refunded_fen")
         # Release 0.8.0 sets a rating without its total, and the next rating counts them all.
         shop.sql(f"UPDATE market_products SET rating = 400, ratings = {orders}, stars_total = 0")
         said = [completed.post(f"{tea}/comments", {"text": "Tea", "rating": stars})

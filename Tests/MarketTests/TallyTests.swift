@@ -77,12 +77,23 @@ import Testing
             }
             try await seller.with("Idempotency-Key", "b").call(
                 "POST \(orders[1])/refunds", #"{"amount":200}"#)
-            try await seller.call("POST \(orders[2])/cancellation")
-            try await waitUntil("the sale has all three refunds") {
+            func figures() async throws -> [Int64?] {
                 let sale = try await seller.call("GET /v1/me/sales")["items"]?.elements.first
-                return sale?["revenue"]?.integer == 2 * fen - 300
-                    && sale?["refunded"]?.integer == fen + 300
+                return ["revenue", "refunded"].map { sale?[$0]?.integer }
             }
+            func expect(_ expected: [Int64?]) async throws {
+                try await waitUntil("the sale has its refunds") { try await figures() == expected }
+                while try await RefundTally(platform: shop.market.platform).catchUp() {}
+                #expect(try await figures() == expected)
+            }
+            try await seller.call("POST \(orders[2])/cancellation")
+            try await expect([2 * fen - 300, fen + 300])
+            // These orders are counted already.
+            try await seller.with("Idempotency-Key", "c").call(
+                "POST \(orders[1])/refunds", #"{"amount":400}"#)
+            try await expect([2 * fen - 700, fen + 700])
+            try await seller.call("POST \(orders[0])/cancellation")
+            try await expect([fen - 600, 2 * fen + 600])
         }
     }
 }

@@ -144,7 +144,7 @@ struct Sale: Encodable, Sendable {
     }
 
     /// The API's form for the seller. Call it on a lead that has its variants.
-    func withTotals(_ refunds: SaleRefunds, in db: any Connection) throws -> Sale {
+    func withTotals(in db: any Connection) throws -> Sale {
         let others = try db.rows("SELECT id FROM market_sales WHERE lead_id = \(id) ORDER BY id")
         let ids = [id] + others.map { $0.integer("id") }
         let own: SQL = "sale_id IN (\(list: ids))"
@@ -165,13 +165,13 @@ struct Sale: Encodable, Sendable {
         func available(_ units: Int64, of row: Int64? = nil) -> Int64 {
             state == .ended ? 0 : max(0, units - sum("taken", of: row))
         }
-        let returned = try refunds.sums(of: ids, sku: sku, in: db)
+        let returned = try RefundTally.sums(of: ids, in: db)
         var sale = self
         (sale.reserved, sale.paid, sale.available) = (
             sum("reserved"), sum("paid"), available(units)
         )
         sale.revenue = max(0, sum("revenue") + returned.correctionFen)
-        sale.refunded = returned.fen
+        sale.refunded = returned.refundedFen
         sale.variants = variants.map { choices in
             zip(choices, ids).map { choice, row in
                 var counted = choice

@@ -13,7 +13,6 @@ struct Sales: Sendable {
     private let platform: Platform
     private let lists = MemoryCache(maxBytes: 8 << 20)
     private let fetches = SharedFetches<String, ByteBuffer>("the list of sales")
-    private let refunds = SaleRefunds()
     private var flow: SaleFlow { SaleFlow(platform: platform) }
 
     init(_ platform: Platform) { self.platform = platform }
@@ -151,7 +150,7 @@ struct Sales: Sendable {
             let own: SQL = "seller_id = \(seller) AND lead_id IS NULL AND \(room)"
             let page = try Self.page(paging, where: "\(own) AND \(paging.newestFirst)", in: db)
             return Paging.Page(
-                items: try page.items.map { try $0.withTotals(refunds, in: db) }, next: page.next)
+                items: try page.items.map { try $0.withTotals(in: db) }, next: page.next)
         }
         return try .json(page)
     }

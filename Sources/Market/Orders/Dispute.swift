@@ -101,7 +101,9 @@ struct Dispute: Encodable, Sendable {
         nowMs: Int64, in db: any Connection
     ) throws {
         // Only the round that is replaced knows of its refund, if the order was paid with a hold.
-        if !order.isInEscrow { try order.set("refunded_fen = \(order.refunded)", in: db) }
+        if !order.isInEscrow {
+            try order.set("refunded_fen = \(order.refunded), \(RefundTally.outdated)", in: db)
+        }
         try db.execute(
             """
             REPLACE INTO market_disputes (dispute_order, dispute_kind, dispute_state, dispute_round,

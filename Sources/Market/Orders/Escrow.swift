@@ -177,7 +177,8 @@ struct Escrow: Sendable {
         let refunded = details.refundedFen + details.recordedFen
         try db.execute(
             """
-            UPDATE market_orders SET refunded_fen = \(refunded), refunding_fen = \(details.refundingFen)
+            UPDATE market_orders SET refunded_fen = \(refunded), refunding_fen = \(details.refundingFen),
+              \(RefundTally.outdated)
             WHERE id = \(order.id) AND refunded_fen <= \(refunded)
             """)
         try Tally.revise(order.id, in: db)

@@ -304,7 +304,8 @@ struct Order: Encodable, Sendable {
     func move(to next: State, setting others: [SQL] = [], nowMs: Int64, in db: any Connection)
         throws -> Bool
     {
-        let changes = SQL.joined(["state = \(next), changed_ms = \(nowMs)"] + others, by: ", ")
+        let changes = SQL.joined(
+            ["state = \(next), changed_ms = \(nowMs)", RefundTally.outdated] + others, by: ", ")
         return try db.execute(
             """
             UPDATE market_orders SET \(changes)

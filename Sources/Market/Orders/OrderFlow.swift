@@ -391,7 +391,7 @@ struct OrderFlow: Sendable {
         let moved = try db.execute(
             """
             UPDATE market_orders SET state = 'paid', changed_ms = \(nowMs), paid_by = \(payer),
-              ship_by_ms = \(shipByMs), wake_ms = \(shipByMs)
+              ship_by_ms = \(shipByMs), wake_ms = \(shipByMs), \(RefundTally.outdated)
             WHERE id IN (\(list: ids)) AND state = \(first.state)
             """)
         guard moved > 0 else { return [] }

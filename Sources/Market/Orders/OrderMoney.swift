@@ -59,7 +59,7 @@ struct OrderMoney: Sendable {
             guard others.isEmpty || details.refundableFen == 0 else {
                 return others.contains { $0.state == .completed }
             }
-            try order.set("kept_shipping = 0", in: db)
+            try order.set("kept_shipping = 0, \(RefundTally.outdated)", in: db)
             try Self.follow(order.id, in: db)
             if order.paidBy == Escrow.wallet {
                 try ProviderRefunds.start(order.deposit, of: order, nowMs: flow.nowMs, in: db)

@@ -1,5 +1,5 @@
 extension Orders {
-    /// What the order desk searches by, and the refunds that are stuck.
+    /// What the order desk searches by, the refunds that are stuck, and the `RefundTally`.
     ///
     /// The database computes the recipient's name and phone from the address. So they cost no
     /// statement, and they change and are erased with it, also by a copy of an earlier release.
@@ -28,6 +28,15 @@ extension Orders {
             .index(
                 "market_disputes_return", on: "market_disputes", "return_tracking, dispute_order"),
             .index("market_accounts_name", on: "market_accounts", "name"),
+            .table(
+                "market_sale_refunds",
+                "sale_id BIGINT PRIMARY KEY, refunded BIGINT NOT NULL, correction BIGINT NOT NULL"),
+            .column("is_refund_tallied", on: "market_orders", "INT NOT NULL DEFAULT 0"),
+            .column("tallied_refund", on: "market_orders", "BIGINT NOT NULL DEFAULT 0"),
+            .column("tallied_correction", on: "market_orders", "BIGINT NOT NULL DEFAULT 0"),
+            .index(
+                "market_orders_refund_tally", on: "market_orders",
+                "is_refund_tallied, refunded_fen"),
         ])
 
     private static func computed(_ expression: String) -> String {

@@ -69,6 +69,7 @@ struct Orders: Sendable {
         TrackingImport(platform: platform).register(in: &registry)
         OrderQueue.register(in: &registry)
         Tally(platform: platform).register(in: &registry)
+        RefundTally(platform: platform).register(in: &registry)
         let checkouts = Checkouts(platform: platform, rules: rules)
         checkouts.register(in: &registry)
         flow.register(in: &registry)

@@ -85,10 +85,7 @@ struct Tally: Sendable {
 
     /// - Returns: the names of the buyers of those that are counted for the first time.
     private static func count(_ ids: [Int64], in db: any Connection) throws -> [(Int64, String)] {
-        // Copies take turns, so two never add the same row of totals.
-        try Orders.migration.lockTables(in: db)
-        _ = try db.rows(
-            "SELECT id FROM market_orders WHERE id IN (\(list: ids)) ORDER BY id \(db.forUpdate)")
+        try lock(ids, in: db)
         let rows = try db.rows(
             """
             SELECT id, seller_id, sale_id, changed_ms, deposit, discount, commission, \(changes),
@@ -100,13 +97,8 @@ struct Tally: Sendable {
             LEFT JOIN market_disputes ON dispute_order = id
             WHERE id IN (\(list: ids)) AND tally <> state AND tally <> \(revised)
             """)
-        for (sale, own) in Dictionary(grouping: rows, by: { $0.integer("sale_id") }) where sale > 0
-        {
-            let sums = ["reserved", "paid", "revenue", "taken"].map { column in
-                (column, own.reduce(Int64(0)) { $0 + $1.integer(column) })
-            }
-            try add(sums, to: "market_sale_totals", at: [("sale_id", sale)], in: db)
-        }
+        try add(
+            ["reserved", "paid", "revenue", "taken"], of: rows, to: "market_sale_totals", in: db)
         for (tally, alike) in Dictionary(grouping: rows, by: { $0.text("next_tally") }) {
             let ids = alike.map { $0.integer("id") }
             try db.execute("UPDATE market_orders SET tally = \(tally) WHERE id IN (\(list: ids))")
@@ -116,6 +108,26 @@ struct Tally: Sendable {
         }
         return rows.compactMap { row in
             row.optionalText("buyer_name").map { (row.integer("buyer_id"), $0) }
+        }
+    }
+
+    /// Locks orders for counting. Copies take turns, so two never add the same row of totals.
+    static func lock(_ ids: [Int64], in db: any Connection) throws {
+        try Orders.migration.lockTables(in: db)
+        _ = try db.rows(
+            "SELECT id FROM market_orders WHERE id IN (\(list: ids)) ORDER BY id \(db.forUpdate)")
+    }
+
+    /// Adds these columns of orders to the totals of their sales.
+    static func add(_ columns: [String], of orders: [Row], to table: SQL, in db: any Connection)
+        throws
+    {
+        let bySale = Dictionary(grouping: orders) { $0.integer("sale_id") }
+        for (sale, own) in bySale where sale > 0 {
+            let sums = columns.map { column in
+                (column, own.reduce(Int64(0)) { $0 + $1.integer(column) })
+            }
+            try add(sums, to: table, at: [("sale_id", sale)], in: db)
         }
     }
 
