@@ -98,6 +98,24 @@ def test_a_wrong_setting_reaches_no_machine_and_a_right_one_restarts_each_node(s
         assert "DOWNPOUR_DRAIN=1s" in machine.output(f"tr '\\0' ' ' </proc/{process}/environ")
 
 
+@pytest.mark.parametrize(("mistake", "code", "message"), [
+    ("echo export DOWNPOUR_DRAIN=3s >>copy/secrets.env", 65, "expected NAME=value"),
+    ("echo DOWNPOUR_DRAIN=3s | iconv -t UTF-16 >copy/n1.env", 65, "n1.env:1: expected"),
+    ("sed -i '/n2/d; s/n3/n2/' copy/topology.yaml", 1, "n3 runs at the address of n2"),
+    ("sed -i 's/^cluster:.*/cluster: trial/' copy/topology.yaml", 65, "belongs to live"),
+    ("sed -Ei 's/(_KEY|_TOKEN)=..../\\1=0123/' copy/secrets.env", 78, "another cluster's"),
+], ids=["export", "utf-16", "renumbered", "other name", "other secrets"])
+def test_a_mistaken_folder_changes_no_machine(site, mistake, code, message):
+    def state():
+        return running(site), [machine.output("tar -C /etc -c downpour | sha256sum")
+                               for machine in site.nodes[:3]]
+
+    before = state()
+    output_of(site, f"rm -rf copy && cp -a live copy && {mistake}")
+    status, _, errors = site.run("copy/install --yes")
+    assert status == code and message in errors and state() == before, errors
+
+
 def test_a_running_host_is_replaced(site):
     edit(site, "s/10.0.0.13/10.0.0.15/")
     assert "stop n3 on 10.0.0.13" in install_with_kills(site)

@@ -190,6 +190,10 @@ struct PlannerTests {
         var used = Job.restore.site
         used.hosts["h5"]?.data = .other
         #expect(used.install() == .halt(.notEmpty(["n2"])) && used.restore?.hasStore == false)
+        var renamed = Job.replaceLiveHost.site.situation
+        renamed.machines[1].occupant = "n3"
+        #expect(renamed.forecast.steps == [])
+        #expect(renamed.next == .halt(.occupied(node: "n2", by: "n3")))
         var paused = Site.running.situation
         paused.cluster?.moves = .paused
         #expect(paused.next == .halt(.movesPaused))

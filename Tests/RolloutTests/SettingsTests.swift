@@ -17,6 +17,14 @@ struct SettingsTests {
         #expect(EnvironmentFile(EnvironmentFile(file.variables).text)["A"] == row[1])
     }
 
+    @Test("a line that sets nothing is found, and a byte order mark is passed over")
+    func strayLines() {
+        let good = "\u{FEFF}A='one\ntwo'\r\n \r\n # note\n"
+        #expect(EnvironmentFile(good).variables == ["A": "one\ntwo"])
+        #expect(EnvironmentFile(good).firstStrayLine == nil)
+        #expect(EnvironmentFile(good + "export B=1\n").firstStrayLine == 5)
+    }
+
     @Test("an edit keeps the other lines")
     func editing() {
         var file = EnvironmentFile("# 密钥\nA=1\n\nB=2\nA=3")

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIShared
 import Foundation
+import Rollout
 
 /// The folder of `downpour init --hosts`, locked for this run.
 final class Folder {
@@ -40,6 +41,15 @@ final class Folder {
     }
 
     func text(_ name: String) throws -> String { String(decoding: try read(name), as: UTF8.self) }
+
+    /// Ends the command at a line that systemd would pass over, since its setting would be lost.
+    func variables(in name: String) throws -> EnvironmentFile {
+        let file = EnvironmentFile(try text(name))
+        guard let line = file.firstStrayLine else { return file }
+        throw stop(
+            "\(path)/\(name):\(line): expected NAME=value, without `export`, or a comment, in UTF-8",
+            Exit.badInput)
+    }
 
     /// The paths of a subfolder's files, without hidden ones.
     func files(in subfolder: String) -> [String] {

@@ -1,3 +1,4 @@
+import ArgumentParser
 import CLIShared
 import CLIStore
 import CLITopology
@@ -10,6 +11,8 @@ import TopologyFiles
 extension Installation {
     /// Begins the record of a reload that the node has rejected. A restart then takes its place.
     static let rejected = "rejected-"
+    /// For this long, the cluster may still count a machine that has just died as running.
+    private static let noticeSeconds = 20
 
     func login(_ host: String) -> String { wanted.machines.user + "@" + host }
 
@@ -20,7 +23,12 @@ extension Installation {
             pin: wanted.secrets["DOWNPOUR_PROTOCOL"].flatMap { Int($0) },
             mayFinish: mayFinishUpgrade)
         var machines: [Machine] = []
-        let replies = try ask(wanted.nodes.map { $0.call(.surveyNode, login: login($0.host)) })
+        let replies = try ask(
+            wanted.nodes.map { node in
+                var call = node.call(.surveyNode, login: login(node.host))
+                call.variables["fingerprints"] = wanted.fingerprints.joined(separator: ",")
+                return call
+            })
         for (node, fields) in zip(wanted.nodes, replies) {
             machines.append(machine(of: node, fields))
             // Another release may know a later protocol than this one does.
@@ -32,11 +40,20 @@ extension Installation {
     }
 
     func read() async throws -> Situation {
-        let (machines, upgrade) = try readMachines()
-        let cluster = try await readCluster(machines)
-        var situation = Situation(
-            machines: machines + (try leavingMachines(beside: machines)), cluster: cluster,
-            upgrade: upgrade)
+        var (machines, upgrade) = try readMachines()
+        var cluster = try await readCluster(machines)
+        var leaving = try leavingMachines(beside: machines)
+        let deadline = ContinuousClock.now + .seconds(Self.noticeSeconds)
+        while leaving.contains(where: { !$0.replies }), ContinuousClock.now < deadline {
+            try await Task.sleep(for: .milliseconds(500))
+            cluster = try await readCluster(machines)
+            if let survey { leaving.removeAll { !$0.replies && survey.hosts[$0.node] != $0.host } }
+        }
+        for (index, node) in wanted.nodes.enumerated() where machines[index].process == .stopped {
+            let occupant = survey?.nodesByAdmin[node.admin]
+            machines[index].occupant = occupant == node.name ? nil : occupant
+        }
+        var situation = Situation(machines: machines + leaving, cluster: cluster, upgrade: upgrade)
         try readLists(into: &situation)
         situation.rotation = memo.rotation?.stages ?? []
         if let backup, let restore = memo.restore, !restore.hasRecovered {
@@ -61,7 +78,9 @@ extension Installation {
         try RemoteCall.outcomes(of: calls, in: folder).map { outcome in
             if outcome.status != 0 { outcome.showErrors() }
             if outcome.isSilent { return nil }
-            try outcome.require()
+            guard outcome.status == 0 else {
+                throw stop("stopped at \(outcome.login)", ExitCode(outcome.status))
+            }
             return outcome.fields
         }
     }

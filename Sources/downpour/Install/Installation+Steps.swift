@@ -50,7 +50,7 @@ extension Installation {
 
     /// Edits the folder's secrets.env as it is now, and reads the folder again.
     func changeSecrets(_ change: (inout EnvironmentFile) -> Void) throws {
-        let before = EnvironmentFile(try folder.text("secrets.env"))
+        let before = try folder.variables(in: "secrets.env")
         var secrets = before
         change(&secrets)
         if secrets != before { try folder.write("secrets.env", Data(secrets.text.utf8)) }

@@ -44,7 +44,7 @@ struct WantedFiles {
         let topologyText = try folder.read("topology.yaml")
         source = try TopologyCommand.read(folder.path + "/topology.yaml")
         machines = try MachinesFile(folder, regions: source.topology.regions.map(\.name))
-        secrets = EnvironmentFile(try folder.text("secrets.env"))
+        secrets = try folder.variables(in: "secrets.env")
         let root = isTrial ? ".work/trial/" : ""
         for file in ["tls", "authority", "authority/hosts"].flatMap(folder.files) where isTrial {
             try folder.write(root + file, folder.read(file))
@@ -60,13 +60,11 @@ struct WantedFiles {
         }
         let parts = try source.addresses.map { address in
             let name = address.node + ".env"
-            let own = folder.has(name) ? try folder.read(name) : nil
+            let own = folder.has(name) ? try folder.variables(in: name) : nil
             let settings = InstalledSettings(
-                shared: secrets,
-                own: EnvironmentFile(String(decoding: own ?? Data(), as: UTF8.self)),
-                secrets: Self.secretNames)
+                shared: secrets, own: own ?? EnvironmentFile(), secrets: Self.secretNames)
             return (
-                address: address, own: own, settings: settings,
+                address: address, own: own.map { Data($0.text.utf8) }, settings: settings,
                 restartDigest: restartDigest(of: address, settings)
             )
         }
@@ -103,6 +101,14 @@ struct WantedFiles {
             preconditionFailure("the topology has no node \(name)")
         }
         return node
+    }
+
+    /// Digests of the cluster keys and the admin token, of which a machine of this cluster has at
+    /// least one. Empty unless the folder has both secrets.
+    var fingerprints: [String] {
+        let values = ["DOWNPOUR_CLUSTER_KEY", "DOWNPOUR_ADMIN_TOKEN"].map(secrets.entries)
+        guard !values.contains([]) else { return [] }
+        return values.joined().map { Digest.id(of: Array($0.utf8)) }
     }
 
     /// Those of downpour@.service that decide whether a node can start.

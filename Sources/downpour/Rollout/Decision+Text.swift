@@ -60,6 +60,9 @@ extension Halt: CustomStringConvertible {
         case .silent(let hosts):
             "no reply from \(hosts.listed). Bring that back, or replace it if it is gone for good"
         case .movesPaused: "the moves of shards are paused; run `downpour topology resume`"
+        case .occupied(let node, let other):
+            "\(other) runs at the address of \(node). Keep each node's name, or remove or move "
+                + "\(other) in a run of its own first"
         case .onlyCopies(let node):
             "\(node) has the only copies of its shards, so it cannot change its machine. Give the "
                 + "node on the new machine a new name"

@@ -46,6 +46,8 @@ package enum Wait: Equatable, Sendable {
 package enum Halt: Equatable, Sendable {
     case silent(hosts: [String])
     case movesPaused
+    /// A node cannot start, because another one runs at its address.
+    case occupied(node: String, by: String)
     /// A node would leave the only copies of its shards on its old machine.
     case onlyCopies(node: String)
     /// A restore has found these nodes running, or with data.

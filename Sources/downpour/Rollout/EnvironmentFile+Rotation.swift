@@ -33,7 +33,8 @@ extension EnvironmentFile {
         return name != "DOWNPOUR_TOKEN_KEY" || !value.contains(":")
     }
 
-    private func entries(_ name: String) -> [String] {
+    /// The items of a list with commas or line breaks.
+    package func entries(_ name: String) -> [String] {
         (self[name] ?? "").split { $0 == "," || $0.isNewline }.map {
             String($0.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
         }

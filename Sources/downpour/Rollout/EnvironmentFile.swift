@@ -10,7 +10,7 @@ package struct EnvironmentFile: Equatable, Sendable {
     private var lines: [Line] = []
 
     package init(_ text: String = "") {
-        var rest = text.unicodeScalars[...]
+        var rest = text.unicodeScalars.drop { $0 == "\u{FEFF}" }
         while !rest.isEmpty {
             let start = rest
             var line = Line(text: "")
@@ -31,6 +31,17 @@ package struct EnvironmentFile: Equatable, Sendable {
     }
 
     package var text: String { lines.map { $0.text + "\n" }.joined() }
+
+    /// The number of the first line that is neither an assignment, a comment nor empty.
+    package var firstStrayLine: Int? {
+        var number = 1
+        for line in lines {
+            let first = line.text.unicodeScalars.first { !Self.isBlank($0) }
+            if line.name == nil, let first, first != "#", first != ";" { return number }
+            number += 1 + line.text.unicodeScalars.count { $0 == "\n" }
+        }
+        return nil
+    }
 
     /// Of two assignments, the later one counts.
     package var variables: [String: String] {

@@ -5,7 +5,9 @@ extension Situation {
         let silent = wanted.filter { !$0.replies }.map(\.host)
         let hosts = silent + balancers.filter { !$0.replies }.map(\.host)
         guard hosts.isEmpty else { return .halt(.silent(hosts: hosts)) }
-        if let decision = fillMachines() ?? deliverFiles() ?? startNodes() { return decision }
+        if let decision = fillMachines() ?? checkAddresses() ?? deliverFiles() ?? startNodes() {
+            return decision
+        }
         guard let cluster else { return .wait(.reply) }
         return gatherNodes(cluster) ?? placeShards(cluster) ?? renewProcesses(cluster)
             ?? conclude(cluster)
@@ -31,6 +33,15 @@ extension Situation {
         let used = names { $0.data == .other || $0.process != .stopped } + leaving.map(\.node)
         guard used.isEmpty else { return .halt(.notEmpty(used)) }
         return .take(restore.hasStore ? .restoreData(empty) : .restoreStore)
+    }
+
+    private func checkAddresses() -> Decision? {
+        for machine in wanted {
+            if let other = machine.occupant {
+                return .halt(.occupied(node: machine.node, by: other))
+            }
+        }
+        return nil
     }
 
     /// These need no verdict, since a new secret or certificate may be what the cluster lacks.

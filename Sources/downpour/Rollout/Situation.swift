@@ -48,6 +48,8 @@ package struct Machine: Equatable, Sendable {
     /// False if the next start would not use the wanted settings, secrets and pin.
     package var hasFiles = true
     package var process: Process
+    /// Another node that runs at this one's address.
+    package var occupant: String?
     /// The process has not read its present secrets and certificates.
     package var needsReload = false
     /// The process has other settings than the wanted ones, or another pin.

@@ -11,6 +11,8 @@ package struct ClusterSurvey {
     package private(set) var state: ClusterState
     /// The admin APIs of the running nodes.
     package let admins: [String]
+    /// The names of the running nodes, by the addresses of their admin APIs.
+    package let nodesByAdmin: [String: String]
     /// By name: the host of each node that runs, or is only suspected of having failed.
     package private(set) var hosts: [String: String] = [:]
     /// What applying the file would change, and what would still be left to do after that.
@@ -53,6 +55,7 @@ package struct ClusterSurvey {
         self.client = client
         let running = reply.nodes.filter { $0.state == "alive" }
         self.admins = running.map(\.admin)
+        nodesByAdmin = Dictionary(running.map { ($0.admin, $0.name) }) { first, _ in first }
         state = ClusterState(
             running: Set(running.map(\.name)), replicas: reply.replicas,
             protocolVersion: reply.protocol)

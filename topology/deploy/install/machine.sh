@@ -97,10 +97,27 @@ require_package() {
     getent group downpour >/dev/null || fail 69 "install Downpour's package on that machine first"
 }
 
+# require_ours: fails if a node runs here that has neither a cluster key nor the admin token of the folder.
+require_ours() {
+    [ -n "$fingerprints" ] && ls /run/downpour/*/ready.json >/dev/null 2>&1 || return 0
+    for name in CLUSTER_KEY ADMIN_TOKEN; do
+        {
+            cat "$etc/secrets/$(echo $name | tr '[:upper:]' '[:lower:]')" ||
+                sed -n "s/^DOWNPOUR_$name=//p" $etc/secrets.env | tr -d "\"'"
+        } 2>/dev/null | tr ',\r' '\n' | grep . >present || return 0
+        while read -r secret; do
+            case $fingerprints in *$(printf %s "$secret" | sha256sum | cut -c 1-32)*) return ;; esac
+        done <present
+    done
+    fail 78 "a node with another cluster key and admin token runs on the host of $node. Is that host \
+another cluster's, or this folder an old copy? To replace both secrets, change one in each run"
+}
+
 property() { systemctl show --value --property "$1" "downpour@$node"; }
 
 survey_node() {
     require_package
+    require_ours
     process=$(property MainPID) state=$(property ActiveState)
     echo "state=$state"
     echo "files=$(recorded ".files-$node" $etc)"
@@ -261,7 +278,7 @@ here:install_* | here:fill_*) exec flock -o /run/downpour-install.lock sh "$0" l
 esac
 cd "$(dirname "$0")"
 if [ "$1" = send ]; then send "$2" "$3" "${4:-}"; fi
-node='' data='' digest='' loaded='' restore='' has_certificate=''
+node='' data='' digest='' loaded='' restore='' fingerprints='' has_certificate=''
 # shellcheck disable=SC1091
 . ./job
 "$2"
