@@ -93,6 +93,7 @@ def test_a_seller_ships_from_the_table_and_an_operator_sees_a_stuck_refund(marke
         follow(page, "待发货 20")
         expect(rows).to_have_count(20)
         press(rows.first, "发货")
+        expect(page.get_by_role("dialog")).to_contain_text(f"订单 {orders[-1]['id']} · 龙井 × 1")
         fill(page.get_by_role("dialog"), {"快递公司": "圆通", "运单号": "YT7719203348561"})
         press(page, "确定")
         expect(page.get_by_role("link", name="待发货 19")).to_be_visible(timeout=30_000)
@@ -106,6 +107,12 @@ def test_a_seller_ships_from_the_table_and_an_operator_sees_a_stuck_refund(marke
             fill(page, {"下单日期": day})
             press(page, "搜索")
             expect(rows).to_have_count(count)
+        buyer.put(path(orders[-1], "dispute"), {"kind": "refund", "reason": "不想要了"})
+        page.reload()
+        expect(rows).to_contain_text("已发货仅退款 ¥100")
+        press(rows, "同意退款")
+        expect(page.get_by_role("dialog")).to_contain_text("买家无需退回")
+        press(page, "再想想")
         page.set_viewport_size(PHONE)
         assert page.evaluate("document.documentElement.scrollWidth") == PHONE["width"]
 

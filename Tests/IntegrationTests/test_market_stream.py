@@ -103,6 +103,16 @@ def test_the_unit_is_sound(directory, run_tool):
 
 
 @pytest.mark.long
+def test_a_live_shows_lost_stream_is_on_the_first_screen_of_the_hosts_phone(studio, visit):
+    encoder = studio.go_live()
+    desk = visit(studio.market, f"studio/{studio.id}", studio.host)
+    expect(desk.locator("#stream-status")).to_have_text("Your stream arrives.")
+    expect(desk.locator(".stream-status.alarm")).to_have_count(0)
+    encoder.kill()
+    expect(desk.locator(".stream-status.alarm")).to_be_in_viewport(ratio=1)
+
+
+@pytest.mark.long
 def test_a_stream_from_the_studios_key_to_a_viewer_through_a_stall_and_a_drop(studio, visit):
     desk = visit(studio.market, f"studio/{studio.id}", studio.host)
     desk.get_by_role("button", name="Get a stream key").click()

@@ -30,6 +30,10 @@ const asked = (order) => Math.min(order.dispute.amount ?? order.deposit, left(or
 const textField = (label, name, more) => field(label, name, { tag: "textarea", rows: 3, maxlength: 1000, required: true, ...more });
 const amountField = (name, value, hint) => moneyField(t("Refund (¥)", "退款金额（元）"), name, { required: true, value: value && value / 100, hint });
 
+// A dialog covers the desk's table, so it names its order.
+export const subject = ({ id, title, variant, quantity }) =>
+  h("p", h("b", t(`Order ${id}`, `订单 ${id}`)), ` · ${[title, variant].filter(Boolean).join(" · ")} × ${quantity}`);
+
 export const parcelFields = (carrier, tracking) => [
   field(t("Carrier", "快递公司"), "carrier", { required: true, maxlength: 40, value: carrier }),
   field(t("Tracking number", "运单号"), "tracking", { required: true, maxlength: 64, autocomplete: "off", value: tracking }),
@@ -89,10 +93,12 @@ export function sellerRequestSteps(order) {
   const accept = (body) => thenRedraw(post(stepPath(order, "dispute/acceptance"), { ...body, round }));
   const remembered = `${RETURN_ADDRESS}.${order.seller}`;
   const acceptReturn = (values) => accept(values).then(() => localStorage.setItem(remembered, values.returnAddress));
-  const refund = (label, style) => may(order, "accept") && confirmedAction(label,
-    t(`${yuan(asked(order))} goes back to the buyer, the way it was paid.`, `${yuan(asked(order))} 将原路退还买家。`)
-      + sharedFeeText(order) + (order.product && isShipped(order) ? t(" Add returned goods to your stock yourself.", "退回的商品请自行补回库存。") : ""),
-    () => accept({}), style);
+  const refund = (label, style) => may(order, "accept") && confirmedAction(label, [
+    subject(order),
+    h("p", t(`${yuan(asked(order))} goes back to the buyer, the way it was paid.`, `${yuan(asked(order))} 将原路退还买家。`), sharedFeeText(order)),
+    order.product && isShipped(order) && (returnTracking ? h("p", t("Add returned goods to your stock yourself.", "退回的商品请自行补回库存。"))
+      : h("p.note.held", t("The goods were shipped, and the buyer need not send them back.", "商品已发出，退款后买家无需退回。"))),
+  ], () => accept({}), style);
   const reply = may(order, "object") && withPhotos(order, returnTracking ? t("Object", "提出异议") : t("Reply", "回复申请"),
     textField(t("Your side, for the buyer and the operator", "情况说明（买家和平台可见）"), "text", { hint: t("An operator then decides.", "提交后由平台裁决") }),
     ({ text }) => put(stepPath(order, "dispute/reply"), { text }));
@@ -100,7 +106,7 @@ export function sellerRequestSteps(order) {
   if (!order.dispute.return) return [reply, refund(t("Agree to the refund", "同意退款"), ".primary")];
   return [reply, refund(t("Refund without a return", "直接退款")), may(order, "accept-return") && (returnAddress
     ? confirmedAction(t("Correct the address", "修改退货地址"), addressField(returnAddress), acceptReturn)
-    : confirmedAction(t("Accept the return", "同意退货"), addressField(localStorage.getItem(remembered)), acceptReturn, ".primary"))];
+    : confirmedAction(t("Accept the return", "同意退货"), [subject(order), addressField(localStorage.getItem(remembered))], acceptReturn, ".primary"))];
 }
 
 export function ownRefund(order) {
@@ -112,6 +118,9 @@ export function ownRefund(order) {
 }
 
 export const decision = (order) => confirmedAction(t("Decide", "裁决"), [
+  subject(order),
+  h("p.note.text", t(`The buyer asks for ${yuan(asked(order))}: `, `买家申请退款 ${yuan(asked(order))}：`), order.dispute.reason,
+    order.dispute.reply && [h("br"), t("The seller: ", "卖家说明："), order.dispute.reply]),
   amountField("refund", undefined, t(`0 rejects the request. Less than ${yuan(left(order))} also completes the order.`, `填 0 为驳回，最多 ${yuan(left(order))}；部分退款后订单即完成。`)),
   textField(t("Explanation", "处理意见"), "verdict"),
   order.product && isShipped(order) && !order.dispute.returnTracking

@@ -85,8 +85,9 @@ function remark(order) {
 function particulars({ dispute, shipment, address, addressChanges, deposit, refunded, refunding }) {
   if (dispute?.state === "open") {
     const asked = yuan(Math.min(dispute.amount ?? deposit, deposit - refunded - refunding));
+    const parcel = shipment.state === "preparing" ? t("not shipped", "未发货") : t("shipped", "已发货");
     return [
-      line("span", dispute.return ? t(`Return for ${asked}`, `退货退款 ${asked}`) : t(`Asks for ${asked}`, `仅退款 ${asked}`)),
+      line("span", dispute.return ? t(`Return for ${asked}`, `退货退款 ${asked}`) : t(`Asks for ${asked}, ${parcel}`, `${parcel}仅退款 ${asked}`)),
       line("small", dispute.returnTracking ? `${dispute.returnCarrier} ${dispute.returnTracking}` : dispute.reason),
     ];
   }

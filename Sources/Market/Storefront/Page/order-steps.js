@@ -3,7 +3,7 @@
 import { addressPicker, addressText, chosenAddress } from "./addresses.js";
 import {
   buyerRequestSteps, decision, isDisputed, left, may, newRequests, ownRefund, parcelFields, path, request, roleIn, sellerRequestSteps,
-  sharedFeeText, stepPath, thenRedraw,
+  sharedFeeText, stepPath, subject, thenRedraw,
 } from "./after-sale.js";
 import { get, post, put } from "./api.js";
 import { orAskApproval } from "./approvals.js";
@@ -74,7 +74,7 @@ function shippingSteps(order) {
   if (!may(order, "ship")) return undefined;
   const { state, carrier, tracking } = order.shipment;
   const ship = (body) => thenRedraw(put(stepPath(order, "shipment"), body));
-  const parcel = (label, style) => confirmedAction(label, [order.address && h("p.note", addressText(order.address)), parcelFields(carrier, tracking)],
+  const parcel = (label, style) => confirmedAction(label, [subject(order), order.address && h("p.note", addressText(order.address)), parcelFields(carrier, tracking)],
     (values) => ship({ ...values, state: state === "delivered" ? state : "shipped" }), style);
   if (state === "preparing" || order.state === "completed") {
     return order.product ? parcel(t("Ship", "发货"), ".primary") : action(t("Mark as shipped", "已发车"), () => ship({ state: "shipped" }), ".primary");

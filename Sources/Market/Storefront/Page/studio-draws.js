@@ -1,7 +1,8 @@
 // The draws that are under way in a show: their entrants, and the host's buttons that end a round.
 
 import { get, newKey, post } from "./api.js";
-import { action, confirmedAction, fill, h, panel, poll, t } from "./dom.js";
+import { action, confirmedAction, fill, h, poll, t } from "./dom.js";
+import { toolPanel } from "./studio-parts.js";
 import { minutes } from "./ui.js";
 
 /**
@@ -23,7 +24,7 @@ class DrawRow {
   /** @param {string} path @param {string} title */
   constructor(path, title) {
     this.path = path;
-    this.element = h("li.stack", h("div", h("h3", title), this.#text), this.#buttons);
+    this.element = h("li.draw-row", h("h3", { title }, title), this.#buttons, this.#text);
   }
 
   /** @param {Status} status */
@@ -32,8 +33,8 @@ class DrawRow {
     // Each button names its round, so that a late tap cannot end the next one.
     if (state !== this.status?.state || round !== this.status?.round) {
       fill(this.#buttons, state === "entering" && [
-        action(t("One more minute", "延长 1 分钟"), () => this.#move({ round, extend: EXTENSION_SECONDS })),
-        confirmedAction(t("Draw now", "立即开奖"), t("This round takes no more entries.", "本轮将立即截止报名并开奖。"), () => this.#move({ round })),
+        action(t("One more minute", "延长 1 分钟"), () => this.#move({ round, extend: EXTENSION_SECONDS }), ".link"),
+        confirmedAction(t("Draw now", "立即开奖"), t("This round takes no more entries.", "本轮将立即截止报名并开奖。"), () => this.#move({ round }), ".link"),
       ]);
     }
     this.status = status;
@@ -66,8 +67,8 @@ class DrawRow {
 export function drawsPanel(show, stage, sales) {
   /** @type {Map<string | number, DrawRow>} */
   const rows = new Map();
-  const list = h("ul.list");
-  const element = Object.assign(panel(t("Draws", "抽奖进度"), list), { hidden: true });
+  const list = h("ul.scroll");
+  const element = Object.assign(toolPanel(".studio-draws", t("Draws", "抽奖进度"), undefined, list), { hidden: true });
   /** @type {(id: string | number, title: string) => void} */
   const add = (id, title) => {
     if (!rows.has(id)) rows.set(id, new DrawRow(`/v1/shows/${show.id}/draws/${id}`, title));

@@ -72,6 +72,7 @@ function stateOf(rain, pool, nowMs) {
   // A rain gets its opening time in a second step.
   if (waitMs > DAY_MS) return ["pending", t("Preparing", "准备中")];
   if (waitMs > 0) return ["pending", t(`In ${minutes(waitMs)}`, `${minutes(waitMs)} 后开始`)];
+  if (!rain.closesAt) return ["live", t("Being drawn", "抽奖中")];
   return ["live", leftMs > 0 ? t(`${minutes(leftMs)} left`, `进行中 ${minutes(leftMs)}`) : t("Under way", "进行中")];
 }
 

@@ -38,6 +38,7 @@ export async function streamStatus(show, stage, signal) {
   if (!(await config()).streams) return undefined;
   const path = `/v1/me/shows/${show.id}/stream`;
   const [status, button, details] = [h("p", { id: "stream-status", role: "status" }), h("span.key"), h("div.stack")];
+  const element = h("div.spread.stream-status", status, button);
   const showKey = () => openDialog(t("Stream", "推流"), details);
   let shownKey = null;
   let version = 0;
@@ -48,6 +49,8 @@ export async function streamStatus(show, stage, signal) {
     if (own !== version) return;
     const text = describe(ingest, show);
     if (status.textContent !== text) fill(status, text);
+    const hasNoPicture = !ingest.isServerReachable || ingest.isServerFull || ["waiting", "stalled"].includes(ingest.state);
+    element.classList.toggle("alarm", Boolean(show.state === "live" && !show.streamURL && ingest.key && hasNoPicture));
     // A show has no room before it is live, so the monitor is told from here.
     stage.emit("stream", ingest);
     if (ingest.key === shownKey) return;
@@ -65,5 +68,5 @@ export async function streamStatus(show, stage, signal) {
 
   await update();
   poll(POLL_MS, update, signal);
-  return h("div.spread.stream-status", status, button);
+  return element;
 }

@@ -64,7 +64,7 @@ function describeFigures(sales, wallet) {
   return [
     [t("Revenue, less refunds", "成交额（已扣退款）"), yuan(sum("revenue"))], [t("Refunded", "已退款"), yuan(sum("refunded"))],
     [t("Units paid", "已付款件数"), number(sum("paid"))], [t("Units unpaid", "待付款件数"), number(sum("reserved"))],
-    wallet && [t("Earned from sales", "货款收入"), yuan(wallet.earnings)], wallet && [t("Balance, with gifts", "余额（含礼物）"), yuan(wallet.balance)],
+    wallet && [t("Earnings, all shows", "账户货款"), yuan(wallet.earnings)], wallet && [t("Balance, with gifts", "账户余额（含礼物）"), yuan(wallet.balance)],
   ];
 }
 
