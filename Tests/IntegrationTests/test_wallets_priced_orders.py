@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from cluster import free_ports
-from coordination import admin, cli, pipeline, store_rows
+from coordination import admin, api, cli, pipeline, store_rows
 from node import eventually
 from rooms import command, wait_for
 from servers import MariaDB
@@ -81,7 +81,7 @@ def test_views_and_events_follow_a_cart_that_its_provider_refunds_in_part(stored
 def audit(node):
     """The findings of an audit of a store that has caught up."""
     def findings():
-        report = admin(node, "POST", "/v1/audit", {}).json()
+        report = api(node, "POST", "/v1/audit", {})
         return report["unstoredEntries"] == 0 and [report["findings"]]
     return eventually(findings)[0]
 
