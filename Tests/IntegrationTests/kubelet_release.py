@@ -80,6 +80,10 @@ class Release:
         self.deploy([*self.changes, values], rejection=message)
         assert self.pods() == before
 
+    def deployed_revision(self) -> str:
+        return self.kubectl("get", "secrets", "-l", "owner=helm,status=deployed", "-o",
+                            "jsonpath={.items[0].metadata.labels.version}")
+
     def report(self) -> str:
         """The pods, and the ends of their logs."""
         script = ("k=\"kubectl -n $0\"; $k get pods -o wide; for pod in $($k get pods -o name); "

@@ -273,9 +273,10 @@ class TestReleasedManifest:
     def test_it_is_taken_over_with_its_volumes(self, release, show):
         show.wait_for(20)
         claims = release.kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.volumeName}")
+        # On the server's side, kubectl would still own fields, and each later change would conflict.
         release.install(
             f"store.existingSecret=downpour,tls.enabled=false,protocol={FORMER},"
-            f"image.tag={PREVIOUS},image.toolsTag=new", "--take-ownership", "--force-conflicts")
+            f"image.tag={PREVIOUS},image.toolsTag=new", "--take-ownership", "--server-side=false")
         assert release.kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.volumeName}") == claims
         show.service, show.targets = "downpour-gateway", []
         check_hops(release, show)
@@ -297,6 +298,9 @@ class TestReleasedManifest:
         back = release.helm("rollback", "downpour", 1, check=False)
         assert back.returncode != 0 and release.pods() == before
         assert "is finished" in release.kubectl("logs", "job/downpour-shrink")
+        # Helm leaves a rejected rollback pending, and takes no upgrade until this step of the guide.
+        release.helm("rollback", "downpour", release.deployed_revision())
+        assert release.pods() == before
         show.check()
 
     def test_tls_is_turned_on(self, release, show):
