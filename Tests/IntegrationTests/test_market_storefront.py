@@ -589,8 +589,10 @@ def test_amounts_are_read_and_shown_with_wan_and_every_menu_page_is_chinese(demo
     expect(page.get_by_role("heading", level=1)).to_have_text("我的")
     links = page.evaluate(
         "import('/store/routes.js').then(({menuLinks}) => "
-        "['sections', 'account', 'manage'].flatMap(menuLinks).map((link) => link.href))"
+        "['sections', 'account', 'trade', 'goods', 'shows', 'users', 'cars']"
+        ".flatMap(menuLinks).map((link) => link.href))"
     )
+    assert f"{demo.url}/#/manage/orders" in links
     for link in links:
         page.evaluate("document.querySelector('main').replaceChildren()")
         page.goto(link)
