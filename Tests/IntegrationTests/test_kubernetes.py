@@ -273,7 +273,7 @@ class TestReleasedManifest:
     def test_it_is_taken_over_with_its_volumes(self, release, show):
         show.wait_for(20)
         claims = release.kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.volumeName}")
-        # On the server's side, kubectl would still own fields, and each later change would conflict.
+        # With a server-side apply, kubectl would still own fields, and later changes conflict.
         release.install(
             f"store.existingSecret=downpour,tls.enabled=false,protocol={FORMER},"
             f"image.tag={PREVIOUS},image.toolsTag=new", "--take-ownership", "--server-side=false")
@@ -298,7 +298,7 @@ class TestReleasedManifest:
         back = release.helm("rollback", "downpour", 1, check=False)
         assert back.returncode != 0 and release.pods() == before
         assert "is finished" in release.kubectl("logs", "job/downpour-shrink")
-        # Helm leaves a rejected rollback pending, and takes no upgrade until this step of the guide.
+        # Helm leaves a rejected rollback pending, and takes no upgrade before this step.
         release.helm("rollback", "downpour", release.deployed_revision())
         assert release.pods() == before
         show.check()
