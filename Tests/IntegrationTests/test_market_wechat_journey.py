@@ -269,7 +269,7 @@ def buy(shop, room):
 @contextmanager
 def order_of(shop, nickname):
     with shop.phone(nickname) as page:
-        menu(page, "我的订单")
+        menu(page, "卖出的订单" if nickname == HOST else "我的订单")
         follow(page, DRESS)
         expect(page.get_by_role("heading", name="订单详情")).to_be_visible()
         yield page
