@@ -104,11 +104,14 @@ def test_a_wrong_setting_reaches_no_machine_and_a_right_one_restarts_each_node(s
     ("sed -i '/n2/d; s/n3/n2/' copy/topology.yaml", 1, "n3 runs at the address of n2"),
     ("sed -i 's/^cluster:.*/cluster: trial/' copy/topology.yaml", 65, "belongs to live"),
     ("sed -Ei 's/(_KEY|_TOKEN)=..../\\1=0123/' copy/secrets.env", 78, "another cluster's"),
-], ids=["export", "utf-16", "renumbered", "other name", "other secrets"])
+    ("sed -i '/n3/d; s/10.0.0.11/10.0.0.14/; s/10.0.0.12/10.0.0.15/' copy/topology.yaml && "
+     "rm copy/progress.json && sed -Ei 's/(_KEY)=..../\\1=0123/' copy/secrets.env",
+     78, "this nginx serves another cluster"),
+], ids=["export", "utf-16", "renumbered", "other name", "other secrets", "a drill's"])
 def test_a_mistaken_folder_changes_no_machine(site, mistake, code, message):
     def state():
-        return running(site), [machine.output("tar -C /etc -c downpour | sha256sum")
-                               for machine in site.nodes[:3]]
+        return running(site), listed(site), [machine.output("tar -C /etc -c downpour | sha256sum")
+                                             for machine in site.nodes[:3]]
 
     before = state()
     output_of(site, f"rm -rf copy && cp -a live copy && {mistake}")

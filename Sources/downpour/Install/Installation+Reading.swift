@@ -142,7 +142,12 @@ extension Installation {
                     wanted.source, $0, viewersPerNode: wanted.machines.viewersPerNode)
             } ?? [:]
         situation.hasLists = try survey != nil && outdatedLists().isEmpty
-        let calls = try wanted.machines.nginx.map { try call(.surveyNginx, of: $0) }
+        let hosts = situation.machines.map(\.host) + (survey?.hosts ?? [:]).values
+        let calls = try wanted.machines.nginx.map { nginx in
+            var call = try call(.surveyNginx, of: nginx)
+            call.variables["hosts"] = hosts.joined(separator: ",")
+            return call
+        }
         for (call, (nginx, fields)) in zip(calls, zip(wanted.machines.nginx, try ask(calls))) {
             var balancer = Balancer(
                 host: nginx.host, hasList: fields?["files"] == call.variables["digest"])

@@ -229,8 +229,25 @@ require_nginx() {
         fail 78 "nginx has no certificate yet; put edge.pem and edge.key into the folder's nginx/"
 }
 
+# require_our_list: fails if nginx's list has none of this cluster's hosts, and a node of it accepts calls.
+require_our_list() {
+    list=/etc/nginx/nginx-nodes.conf
+    [ -e $list ] || return 0
+    sed -En 's/^ *server \[?([^] ]+)\]?:([0-9]+)[ ;].*/\1 \2/p' $list | sort -u -k 1,1 >listed
+    while read -r host port; do
+        case ,$hosts, in *,"$host",*) return ;; esac
+    done <listed
+    while read -r host port; do
+        # shellcheck disable=SC2016
+        timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "$host" "$port" 2>/dev/null || continue
+        fail 78 "this nginx serves another cluster, whose node at $host is running. Take it out of \
+machines.yaml. To give it to this cluster instead, delete $list there"
+    done <listed
+}
+
 survey_nginx() {
     require_nginx
+    require_our_list
     if systemctl is-active --quiet nginx; then echo "files=$(recorded .downpour /etc/nginx)"; fi
 }
 
@@ -278,7 +295,7 @@ here:install_* | here:fill_*) exec flock -o /run/downpour-install.lock sh "$0" l
 esac
 cd "$(dirname "$0")"
 if [ "$1" = send ]; then send "$2" "$3" "${4:-}"; fi
-node='' data='' digest='' loaded='' restore='' fingerprints='' has_certificate=''
+node='' data='' digest='' loaded='' restore='' fingerprints='' hosts='' has_certificate=''
 # shellcheck disable=SC1091
 . ./job
 "$2"
