@@ -304,7 +304,8 @@ def test_nodes_agree_on_the_id_in_mariadb(directory, make_node, maria):
         ANALYZE TABLE rains, claims, orders, payments, refunds""", "dp")
     for query in queries_of_one_day():
         for step in maria.sql("EXPLAIN " + query, "dp"):
-            assert int(step[8]) < 100, (query, step)
+            # A subquery that the planner has already answered reads no table.
+            assert step[2] == "NULL" or int(step[8]) < 100, (query, step)
 
 
 def test_an_upgrade_from_0_1_0_keeps_the_source_and_then_gives_wins_their_keys(make_node):

@@ -12,6 +12,7 @@ import downpour.client.Replies.Order;
 import downpour.client.Replies.OrderDetails;
 import downpour.client.Replies.Refund;
 import downpour.client.Replies.WalletStatementReply;
+import downpour.client.Reply;
 import java.io.FileInputStream;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
@@ -139,8 +140,10 @@ public final class WithNode {
                 .cart();
         Expect.equal(edge.call(cartInfo(cart)).payable(), 850L);
 
-        // The guide's sample has none of the fields that were added later.
-        Order sample = (Order) Class.forName("Samples").getMethod("paidOrder").invoke(null);
+        // A team's sample has none of the fields that were added later.
+        String json = "{'order':'1001z00000000','state':'paid','sku':'tea','user':'42','qty':2,"
+                + "'price':990,'expires':0,'payment':'p1','refunded':0,'restocked':0,'due':[]}";
+        Order sample = Order.of(Reply.parse(json.replace('\'', '"')));
         Expect.equal(asList(sample.state(), sample.qty(), sample.payable()),
                 asList(Order.State.PAID, 2L, null));
     }
