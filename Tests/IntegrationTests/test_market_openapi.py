@@ -10,6 +10,7 @@ import pytest
 import yaml
 from openapi_spec_validator import validate
 
+from market import PASSWORD, User
 from node import ROOT
 
 SOURCES = ROOT / "Sources/Market"
@@ -53,11 +54,14 @@ def test_schemathesis_finds_nothing(marketplace):
     # Small ids are the ones that it tries most, so these exist.
     for _ in range(3):
         market.publish(units=100)
-    user = market.user(seller=True)
-    assert market.command("operator", user.email).returncode == 0
+    email = market.user(seller=True).email
+    assert market.command("operator", email).returncode == 0
     examples = 100 if os.environ.get("DOWNPOUR_LONG") == "1" else 5
 
     def run(*options):
+        """Signs in first, since all runs together can outlast an access token."""
+        session = market.guest.post("/v1/sessions", {"email": email, "password": PASSWORD})
+        user = User(market, session)
         result = subprocess.run(
             [
                 Path(sys.executable).with_name("schemathesis"),
@@ -83,10 +87,13 @@ def test_schemathesis_finds_nothing(marketplace):
             timeout=1200,
         )
         assert result.returncode == 0, result.stdout[-12_000:] + result.stderr
+        return user
 
     # These two can take the caller's role and token away, so they come last.
     last = ["/v1/accounts/{id}/roles", "/v1/me/sessions"]
-    run(*(word for path in last for word in ("--exclude-path", path)))
-    assert "operator" in user.get("/v1/me")["roles"]
+    others = [word for path in last for word in ("--exclude-path", path)]
+    for method in "GET", "POST", "PUT", "DELETE":
+        user = run("--include-method", method, *others)
+        assert "operator" in user.get("/v1/me")["roles"]
     run(*(word for path in last for word in ("--include-path", path)))
     assert market.alive() and " error " not in market.log_tail(10**6)
