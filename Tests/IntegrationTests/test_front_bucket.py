@@ -93,7 +93,7 @@ def test_a_full_bucket_rejects_only_new_requests_of_its_address(entrance, join, 
 
 @pytest.mark.long
 def test_the_bucket_drains_and_a_nodes_own_429_passes_unchanged(entrance):
-    _, nginx = entrance("4r/s", DOWNPOUR_HTTP_USER_RATE="1:1")
+    _, nginx = entrance("30r/m", DOWNPOUR_HTTP_USER_RATE="1:1")
     limited = eventually(lambda: (reply := grab(nginx, 1)).status == 429 and reply)
     assert limited.headers["Downpour-Node"]
     eventually(lambda: "Downpour-Node" not in grab(nginx, 1).headers, what="a full bucket")
