@@ -176,7 +176,8 @@ def test_the_big_evening_uses_the_rented_nodes_and_needs_none_of_their_disks(sit
         for _ in range(20):
             winners.append(len(winners) + 1)
             deciding.add(grab(shell, winners[-1], TRIAL)[1])
-        return deciding == set(nodes) and hops(shell, nodes) == before
+        assert (deciding, hops(shell, nodes)) == (set(nodes), before)
+        return True
 
     def has_all_claims():
         return maria.sql("SELECT count(*) FROM claims", "downpour") == [[str(1000 + len(winners))]]

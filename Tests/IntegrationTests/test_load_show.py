@@ -152,7 +152,8 @@ def test_books_that_differ_from_the_replies_fail_the_checks(start_node, director
     with ThreadPoolExecutor() as threads, node.resp() as connection:
         run = threads.submit(play, write(directory), *listeners(node), "--prefix", "t-", code=1)
         eventually(lambda: connection.call("ROOM.LIST")[1])
-        eventually(lambda: connection.call("RAIN.GRAB downpour-load.t-rain outsider r")[1] > 0)
+        grab = "RAIN.GRAB downpour-load.t-rain outsider r TAGS downpour-load"
+        eventually(lambda: connection.call(grab)[1] > 0)
         connection.call("WALLET.TRANSFER external:bank user:downpour-load.t-v0 1 r")
         books, wallets = [one["name"] for one in run.result()["checks"] if not one["holds"]]
     assert "what the cluster says" in books and "wallet" in wallets
