@@ -39,6 +39,9 @@ struct OrderLossTests {
             world.store = ExplorerStore()
             let found = try recover(world)
             kinds.formUnion(found.map(\.kind))
+            if scene.name.hasPrefix("wallet"), !scene.isEarlier, !found.isEmpty {
+                try expectHeld(world, place)
+            }
             try decideCases(of: world, isBooked: isBooked, place)
             try end(world, hasCases: !found.isEmpty, isBooked: isBooked, place)
         }
@@ -59,6 +62,17 @@ struct OrderLossTests {
         #expect(try world.repairing { try world.core.carryOut(plan) })
         try world.settle(rounds: 3)
         return plan.orders
+    }
+
+    /// The buyer may not have paid, or may have had a refund that the order does not count.
+    private func expectHeld(_ world: OrderWorld, _ place: String) throws {
+        let details = try world.run("ORDER.DETAILS \(world.order)")
+        guard details["way"] == .text("wallet") else { return }
+        #expect(details["problem"] == .text("lost"), "\(place): \(details)")
+        for command in ["REFUND.CREATE", "ORDER.REFUND"] {
+            let reply = try world.run("\(command) \(world.order) again 1")
+            #expect(world.word(reply, to: .payCart) == "-frozen", "\(place): \(reply)")
+        }
     }
 
     private func decideCases(of world: OrderWorld, isBooked: Bool, _ place: String) throws {

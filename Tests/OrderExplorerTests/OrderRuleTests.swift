@@ -16,6 +16,37 @@ struct OrderRuleTests {
         #expect(fields.map(\.key) == declared.filter { $0 != "waived" })
     }
 
+    @Test("a caller's payment id may look like a receipt's or a charge's", arguments: ["m", "W"])
+    func lookalikePayment(letter: String) throws {
+        let ids = ["1", "2"].map { letter + String(repeating: $0, count: 31) }
+        #expect([.receipt, .charge].contains(Trade.kind(ofID: ids[0])))
+        let world = try OrderExplorer(.named("priced, cashier, reserved")).world
+        #expect(try world.run("ORDER.PAY \(world.order) \(ids[0])") == .outcome(.paid))
+        #expect(try world.run("ORDER.PAY \(world.order) \(ids[1])") == .outcome(.refund))
+        let details = try world.run("ORDER.DETAILS \(world.order)")
+        #expect(details["state"] == .text("paid") && details["way"] == .text("outside"))
+        #expect(
+            world.word(try world.run("ORDER.COMPLETE \(world.order)"), to: .payCart) == "-mismatch")
+        for words in ["due 1100 PAYMENT \(ids[1])", "part 300"] {
+            let reply = try world.run("REFUND.CREATE \(world.order) \(words)")
+            #expect(reply["state"] == .text("recorded"), "\(reply)")
+        }
+    }
+
+    @Test("the whole fee goes back, however many refunds there are", arguments: [false, true])
+    func manyRefunds(isEarlier: Bool) throws {
+        let world = try OrderExplorer(.init(name: "", moves: [], isEarlier: isEarlier)).world
+        try world.run("ORDER.PAY \(world.order) p WALLET merchant:1 FEE platform:fees 5000")
+        for index in 0..<250 {
+            try world.settle()
+            let reply = try world.run("REFUND.CREATE \(world.order) r\(index) 4")
+            try #require(reply["state"] == .text("succeeded"), "\(index): \(reply)")
+        }
+        try world.settle()
+        #expect(world.store.balances["platform:fees"] == 0)
+        #expect(world.store.balances["user:1"] == OrderTerms.buyersFen)
+    }
+
     private static let feeFen: Fen = 73
 
     /// A purchase of 1,000 fen with a fee, whose only earlier refund is `first`.

@@ -11,8 +11,10 @@ public struct FeeShares: TradeRecord {
         var isReturned = false
     }
 
-    /// Bounds the row's size. Further refunds leave their share to a reversal.
+    /// Bounds the row's size. Beyond it, the oldest shares are kept only as their sum.
     private static let shareLimit = 4 * Trade.refundLimit
+    /// Stands for the repayments of that sum.
+    private static let earlier = String(repeating: "0", count: 32)
 
     public static let kinds = [Trade.Kind.claim]
     public var stored: Trade
@@ -36,7 +38,7 @@ public struct FeeShares: TradeRecord {
 
     /// What the fee's wallet has of a fee, before this repayment takes its share.
     func keptFen(of feeFen: Fen, before repayment: String) -> Fen {
-        guard !isClosed || reversedFen > 0, shares.count < Self.shareLimit else { return 0 }
+        guard !isClosed || reversedFen > 0 else { return 0 }
         return feeFen - reversedFen - takenFen + (share(of: repayment) ?? 0)
     }
 
@@ -47,7 +49,11 @@ public struct FeeShares: TradeRecord {
 
     public mutating func reserve(_ fen: Fen, for repayment: String) {
         precondition(fen >= 0)
-        guard shares.count < Self.shareLimit, share(of: repayment) == nil else { return }
+        guard share(of: repayment) == nil else { return }
+        if shares.count >= Self.shareLimit {
+            let sumFen = shares[..<2].filter { !$0.isReturned }.reduce(0) { $0 + $1.fen }
+            shares[..<2] = [Share(repayment: Self.earlier, fen: sumFen)]
+        }
         shares.append(Share(repayment: repayment, fen: fen))
     }
 

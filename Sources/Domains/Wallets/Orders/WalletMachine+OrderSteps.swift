@@ -106,8 +106,10 @@ extension WalletMachine {
     /// The order is in memory, so its purchase is too.
     func view(of order: OrderSummary) -> OrderView {
         let purchase = charges.purchase(of: order.id)
-        var view = OrderView(
-            order, books: .init(payee: purchase?.payee.description, fee: purchase?.fee))
+        let books = OrderView.Books(
+            payee: purchase?.payee.description, fee: purchase?.fee,
+            hold: purchase == nil ? nil : trades.lossCase(of: order.id))
+        var view = OrderView(order, books: books)
         guard order.id.hasOwnBooks else { return view }
         let id = OrderAccount.id(of: order.id)
         if let account = trade(id).flatMap({ OrderAccount($0) }) {

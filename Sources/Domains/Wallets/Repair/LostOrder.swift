@@ -60,7 +60,7 @@ public struct LostOrder: Equatable, Sendable {
     }
 }
 
-/// The case of a `LostOrder`. It holds a priced order whose debit is lost.
+/// The case of a `LostOrder`. It holds a purchase, and a priced order whose debit is lost.
 public struct LossCase: TradeRecord {
     public static let kinds = [Trade.Kind.case]
     public var stored: Trade

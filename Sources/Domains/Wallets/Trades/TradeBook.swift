@@ -55,6 +55,14 @@ struct TradeBook: ~Copyable {
         if reported[key]?.isEmpty == true { reported[key] = nil }
     }
 
+    /// The id of an open case about what the order has lost.
+    func lossCase(of order: OrderID) -> String? {
+        guard !cases.isEmpty else { return nil }
+        let text = order.text
+        return cases.filter { rows[$0].trade.order == text && rows[$0].trade.problem == .lost }
+            .map { rows[$0].trade.id }.min()
+    }
+
     /// When a signal is due, by the monotonic clock.
     var dueMs: Int64 {
         lines.reduce(min(dueTimes.nextDeadlineMs, scan.dueMs)) { min($0, $1.dueMs) }

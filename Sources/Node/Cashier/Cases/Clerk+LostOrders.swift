@@ -27,6 +27,7 @@ extension Clerk {
     private static let loss = WalletName.loss.description
 
     /// An order whose debit is lost must not be shipped or refunded before staff have decided.
+    /// A purchase has no account; its shard finds the open case by itself.
     fileprivate func hold(_ known: LossCase) throws {
         if known.lost.kind == .debit { try hold([known.lost.order], for: known.id, fen: 0) }
     }

@@ -122,8 +122,7 @@ extension Clerk {
         let owed = refunds.filter { Repayment($0)?.isOwed == true }.map {
             TradeCase.id(about: $0.id)
         }
-        view.know(
-            refunds: refunds, cases: try ((view.account?.holds ?? []) + owed).compactMap(openCase))
+        view.know(refunds: refunds, cases: try (view.holds + owed).compactMap(openCase))
         return view
     }
 
@@ -135,12 +134,24 @@ extension Clerk {
             return try OrderCharge(source).map { .charge(payer: $0.payer) }
                 ?? .receipt(decode(PaymentReceipt.self, source))
         }
+        if view.account != nil, let funds = try funds(view.order.payment, for: view.order.id) {
+            // Funds end after they have reached the account, so that is read again.
+            let mayArrive = funds.isOpen || PaymentReceipt(funds)?.isReplaceable == true
+            if try mayArrive || account(of: view.order.id.text)?.isPaid == true { return .paying }
+        }
         // Even if a provider has reported a cart's payment, its receipt is no single line's.
         guard view.order.cart == nil else { return .outside }
         if let found = try source(paying: view.order.id, as: view.order.payment) { return found }
         guard view.books == nil else { return .outside }
         return try run(PayeeFind(view.order.id)).text("payee").map { .purchase(payee: $0) }
             ?? .outside
+    }
+
+    /// The receipt or the charge that a priced order knows as this payment. A caller's own id of a
+    /// payment may look like theirs.
+    func funds(_ payment: String, for order: OrderID) throws -> Trade? {
+        guard [.receipt, .charge].contains(Trade.kind(ofID: payment)) else { return nil }
+        return try load(payment).flatMap { $0.orders.contains(order.text) ? $0 : nil }
     }
 
     /// Nil unless the cashier has taken the payment that a plain order knows by this id.

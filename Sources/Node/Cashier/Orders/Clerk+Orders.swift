@@ -72,7 +72,7 @@ extension Clerk {
             view.know(account: try find(OrderAccount.self, known.id))
         }
         view = try changeAccount(in: view) { try OrderRules.complete($0, nowMs: cashier.nowMs) }
-        _ = try decide { try OrderRules.complete(view, nowMs: cashier.nowMs) }
+        _ = try decide(&view) { try OrderRules.complete($0, nowMs: cashier.nowMs) }
         return view
     }
 }

@@ -134,7 +134,9 @@ extension Clerk {
             var view = try find(order: id.text, refund: request.name)
             guard payment != view.order.payment else { return false }
             let isCashiers =
-                try !request.onlyRecords && source(paying: id, as: payment, hasBought: false) != nil
+                try !request.onlyRecords
+                && (funds(payment, for: id) != nil
+                    || source(paying: id, as: payment, hasBought: false) != nil)
             try decide(&view, for: request) {
                 try OrderRules.check(returning: payment, isCashiers: isCashiers, request, $0)
             }

@@ -75,7 +75,9 @@ extension OrderRules {
     {
         try view.require([.account, .source])
         try checkPaid(view)
-        if view.funded?.isHeld ?? (view.receipt != nil) { try view.require(.history) }
+        if !view.holds.isEmpty || (view.funded == nil && view.receipt != nil) {
+            try view.require(.history)
+        }
         let fen = request.fen ?? view.refundableFen
         try check(request, fen: fen, view)
         var plan = Repayment.Plan(.outside)
@@ -242,7 +244,7 @@ extension OrderRules {
 
     /// A refund with `PAYMENT` that names another payment than the order's. The pools record it.
     ///
-    /// - Parameter isCashiers: true if the cashier has a receipt of that payment.
+    /// - Parameter isCashiers: true if the cashier has a receipt or a charge of that payment.
     public static func check(
         returning payment: String, isCashiers: Bool, _ request: RefundRequest, _ view: OrderView
     ) throws(OrderHalt) {
@@ -260,9 +262,7 @@ extension OrderRules {
         }
         try view.require(.requested)
         guard view.requested == nil else { throw view.rejection(.usedRequest) }
-        if isCashiers || [.receipt, .charge].contains(Trade.kind(ofID: payment)) {
-            throw view.rejection(.returnedByCashier(payment))
-        }
+        if isCashiers { throw view.rejection(.returnedByCashier(payment)) }
     }
 
     /// The return of a receipt's share that has not bought its priced order.

@@ -195,6 +195,7 @@ public enum OrderRules {
     {
         var account = try priced(view)
         guard account.isPaid else {
+            try view.require(.source)
             if case .paying = view.source { throw view.rejection(.beingPaid) }
             throw view.rejection(.notInEscrow(view.order.state))
         }

@@ -44,6 +44,8 @@ public struct OrderView: Sendable {
         public var payee: String?
         /// Known only for an order with its own books.
         public var fee: WalletFee?
+        /// The open case of a loss, which holds the purchase. Likewise.
+        public var hold: String?
     }
 
     /// What a purchase's payee has passed on to another wallet.
@@ -93,8 +95,6 @@ public struct OrderView: Sendable {
             if !funded.fields.payer.isEmpty { know(source: .charge(payer: funded.fields.payer)) }
         } else if order.payment.isEmpty {
             know(source: .unpaid)
-        } else if account != nil, [.receipt, .charge].contains(Trade.kind(ofID: order.payment)) {
-            know(source: .paying)
         } else if let payee = books?.payee {
             know(source: .purchase(payee: payee))
         }
@@ -128,6 +128,7 @@ public struct OrderView: Sendable {
     public mutating func know(payment id: String) {
         (order.state, order.payment) = (.paid, id)
         know(account: account)
+        if funded == nil { know(source: .paying) }
     }
 
     // MARK: What follows from it
@@ -138,6 +139,9 @@ public struct OrderView: Sendable {
     public var receipt: PaymentReceipt? {
         if case .receipt(let receipt) = source { receipt } else { nil }
     }
+
+    /// The ids of the cases that hold it, unless they have ended since.
+    public var holds: [String] { account?.holds ?? books?.hold.map { [$0] } ?? [] }
 
     /// True for a cart's first line, whose id is the cart's.
     public var namesCart: Bool { order.cart == order.id }
@@ -168,6 +172,7 @@ extension OrderView {
             fields.append(.init("fee", .text(fee.wallet.description)))
             fields.append(.init("points", .integer(fee.basisPoints)))
         }
+        if let hold = books?.hold { fields.append(.init("hold", .text(hold))) }
         if let account { fields.append(.init("account", account)) }
         if let payment { fields.append(.init("trade", payment.trade.value)) }
         return .map(fields)
@@ -185,6 +190,7 @@ extension OrderView {
         {
             books.fee = WalletFee(wallet: wallet, basisPoints: points)
         }
+        if case .text(let id)? = field("hold") { books.hold = id }
         self.init(order, books: rest.isEmpty ? nil : books)
         payment = field("trade").flatMap { Trade($0) }.flatMap { Payment($0) }
         guard let shown = field("account") else { return }
