@@ -223,7 +223,8 @@ def test_what_had_left_memory_is_named_as_a_gap_and_not_done_twice(directory, ma
 def test_status_fails_while_the_database_rejects_rows(directory, make_node, maria):
     week = Week(directory, make_node, maria)
     week.call("RAIN.CREATE rain AMOUNT 10 COUNT 1")
-    week.drain()
+    week.shrink()
+    eventually(lambda: week.run("cluster", "status"))
     maria.sql("ALTER TABLE claims ADD CONSTRAINT small CHECK (amount < 5)", "dp")
     week.call("RAIN.GRAB rain 1")
     eventually(lambda: "writes no rows" in week.run("cluster", "status", code=1))
