@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import sqlite3
+import time
 from contextlib import closing
 
 import pytest
@@ -108,6 +109,13 @@ def last_segment(node):
     sizes = {path: len(path.read_bytes().rstrip(b"\0")) for path in node.data.glob("journal/*.log")}
     path = max(sizes, key=sizes.get)
     return path, sizes[path]
+
+
+def is_idle(node):
+    """True if its journal stands still for a second. The disk is probed every two."""
+    before = last_segment(node)
+    time.sleep(1)
+    return last_segment(node) == before
 
 
 class Single:
@@ -359,9 +367,7 @@ def test_a_former_replica_that_has_more_than_the_store_continues(three):
         with three.n3.resp() as connection:
             three.orders += pay_orders(connection, range(200, 260))
         # A backup notes on its disk, once it is idle, that all before is durable.
-        sizes = []
-        eventually(lambda: sizes.append(last_segment(three.n2)) or len(set(sizes[-15:])) == 1
-                   and len(sizes) > 15)  # fmt: skip
+        eventually(lambda: is_idle(three.n2))
         three.n2.kill()
         eventually(lambda: three.cluster.seen_by("n1")["unserved"] == 0)
         with three.n1.resp() as connection:
