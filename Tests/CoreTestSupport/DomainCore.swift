@@ -33,6 +33,7 @@ final class DomainCore {
         shards: Int = 1, domains: [Domain]? = nil,
         configure: (inout NodeConfiguration) -> Void = { _ in }
     ) {
+        _ = stopRecordingBacktraces
         var configuration = NodeConfiguration(shards: shards)
         configuration.domains = domains ?? configuration.domains
         configure(&configuration)

@@ -1,4 +1,5 @@
 import Simulator
+import TestRun
 import Testing
 
 @Suite("Locks, timers, rate limits and wallets in simulated worlds")
@@ -112,6 +113,7 @@ struct DomainWorldTests {
 
     @Test(
         "the oracle of the provider's limits finds payouts that are too fast, stuck or failed",
+        .enabled(if: isLongRun),
         arguments: [
             (WalletDefect.unpacedPayouts, "payouts were sent within"),
             (.throttleAsSilence, "stuck"),

@@ -1,5 +1,6 @@
 import Glibc
 import Simulator
+import TestRun
 import Testing
 
 /// Waiting times in closed form, in units of the mean service time.
@@ -63,11 +64,10 @@ struct QueueModelTests {
     // in 200 would miss the 1 %, of M/M/4 more. So seeds are fixed.
     #if DEBUG
         private static let customers = 5_000_000
-        private static let seeds: [UInt64] = [1]
     #else
         private static let customers = 20_000_000
-        private static let seeds: [UInt64] = [1, 2, 3, 4]
     #endif
+    private static let seeds: [UInt64] = isLongRun ? [1, 2, 3, 4] : [1]
     private static let serviceNs: UInt64 = 1_000_000
 
     /// Little's law, exactly: what the state said over time is what the customers say.
