@@ -214,7 +214,9 @@ package struct DemoCommand: AsyncParsableCommand {
         let shares = try await cluster.drain(
             rain: "demo-rain", claims: rain.integer("granted") ?? 0)
         let sale = try await first.require(AdminAPI.pool(.stockInfo).at("demo-sku"))
-        if let room, let before = seen { seen = try await room.close(before) }
+        if let room, let before = seen {
+            seen = try await room.close(before, isSoldOut: rain.integer("soldOut") == 1)
+        }
         Console.note("verifying every amount, auditing …")
         let verdict = try await RainVerify.verify("demo-rain", first)
         return DemoResult(

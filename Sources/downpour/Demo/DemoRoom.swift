@@ -66,9 +66,13 @@ struct DemoRoom: Sendable {
     }
 
     /// Waits until the viewers have seen the rain close, and disconnects them.
-    func close(_ earlier: DemoRoomResult) async throws -> DemoRoomResult {
+    ///
+    /// - Parameter isSoldOut: true if the rain has closed by itself, which viewers see as sold out.
+    func close(_ earlier: DemoRoomResult, isSoldOut: Bool) async throws -> DemoRoomResult {
         var result = earlier
-        try await audience.wait(upTo: .seconds(30)) { $1.node != nil && $1.rainState == "closed" }
+        let last = isSoldOut ? "soldout" : "closed"
+        result.lastRainState = last
+        try await audience.wait(upTo: .seconds(30)) { $1.node != nil && $1.rainState == last }
         result.after = await audience.states()
         result.nodes = cluster.nodes.map { ($0.name, $0.isRunning) }
         audience.viewers.leave()

@@ -12,6 +12,8 @@ struct DemoRoomResult {
     var membersBefore: [Int] = []
     var membersAfter: [Int] = []
     var chatReachedAll = false
+    /// What viewers are told of the closed rain.
+    var lastRainState = "closed"
 
     var viewers: Int { after.count }
     var fen: Int64 { winners.reduce(0) { $0 + ($1.grab?.amount ?? 0) } }
@@ -38,7 +40,7 @@ struct DemoRoomResult {
             (
                 "every viewer saw the rain announced and closed",
                 before.allSatisfy { $0.rain != nil }
-                    && after.allSatisfy { $0.rainState == "closed" }
+                    && after.allSatisfy { $0.rainState == lastRainState }
             ),
             (
                 "every viewer grabbed over its socket, and winners got the same packet on a retry",
