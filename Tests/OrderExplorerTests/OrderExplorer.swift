@@ -37,8 +37,10 @@ final class OrderExplorer {
             }
             try world.settle()
         }
-        if scene.isArchived { try world.archive() }
-        model.isArchived = scene.isArchived
+        if scene.isArchived {
+            try world.archive()
+            model.archive()
+        }
         start = try world.save()
     }
 
@@ -115,7 +117,12 @@ final class OrderExplorer {
 
     /// True for a reply that its caller follows up with a retry.
     private static func isOpen(_ reply: String) -> Bool {
-        reply == "-unknown" || reply == "-tryAgain" || reply.hasPrefix("pending")
+        reply == "-unknown" || reply == "-tryAgain" || isWaiting(reply)
+    }
+
+    /// True for a pending refund, and for a provider's own refund that has opened a case.
+    private static func isWaiting(_ reply: String) -> Bool {
+        reply.hasPrefix("pending") || reply == "case"
     }
 
     // MARK: Judging
@@ -189,9 +196,9 @@ final class OrderExplorer {
             guard !left.isEmpty else {
                 var end = model
                 end.settle()
-                // A retry shows the state that a pending refund has reached.
+                // A retry shows the state that a waiting refund has reached.
                 let last = zip(words, moves).map { word, move in
-                    word?.hasPrefix("pending") == true ? end.take(move) : word
+                    word.map(Self.isWaiting) == true ? end.take(move) : word
                 }
                 return accepts(last, end)
             }

@@ -16,7 +16,8 @@ struct OrderModel {
     private let unpricedFen: Int64
     /// The reply to the refund of the whole cart, once it has been made.
     private var cartRefund: String?
-    var isArchived = false
+    /// True if the order was archived with none of the buyer's money. The store says only that.
+    private var isArchivedEmpty = false
     private var state = State.reserved
     private var isPriced = false
     private var reference = false
@@ -169,10 +170,12 @@ struct OrderModel {
         return "paid"
     }
 
+    mutating func archive() {
+        isArchivedEmpty = state == .cancelled || (isEarlier && returnedFen == paidFen)
+    }
+
     private mutating func payFromWallet(hasFee fee: Bool) -> String {
-        // The store says only that such an order has none of the buyer's money.
-        let isEmpty = state == .cancelled || (isEarlier && returnedFen == paidFen)
-        if isArchived, isEmpty, !isPriced { return "returned" }
+        if isArchivedEmpty, !isPriced { return "returned" }
         guard !isLine else { return "-badArgument" }
         guard !isPriced else { return "-mismatch" }
         if isPayable { hasFee = fee }

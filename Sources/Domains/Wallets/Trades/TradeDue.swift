@@ -49,9 +49,9 @@ extension Trade {
 
     var awaitsPayee: Bool { kind == .payout && isUndecided && !parameters.isEmpty }
 
-    /// The pause between two checks grows with the trade's age.
+    /// The pause between two checks grows with the trade's age. A decision makes an owed refund new.
     func pauseMs(nowMs: UnixMs) -> Int64 {
-        let ageMs = nowMs - createdMs
+        let ageMs = nowMs - max(createdMs, kind == .repayment ? sentMs : 0)
         var pauseMs = min(ageMs / 2, Self.mostPauseMs)
         if isOutgoing, attempts > 0 {
             // The time in the queue does not count.
