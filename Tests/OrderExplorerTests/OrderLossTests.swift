@@ -1,5 +1,6 @@
 import Cashier
 import Coordinator
+import EdgeMemory
 import EdgeTypes
 import Testing
 import Wallets
@@ -46,6 +47,55 @@ struct OrderLossTests {
             try end(world, hasCases: !found.isEmpty, isBooked: isBooked, place)
         }
         #expect(kinds.contains(.entry), "no cut has cost the order a payment")
+    }
+
+    @Test(
+        "an order is not left paid without money if the loss comes in the middle of its payment",
+        // The records of these payments are on another shard than their orders.
+        arguments: [
+            ("priced, cashier, expired", OrderMove.charge("a")),
+            ("priced, cashier, expired", .callback("a")),
+            ("priced, cashier, reserved, of 0.8.0", .charge("a")),
+            ("priced, cashier, reserved, of 0.8.0", .callback("b")),
+        ])
+    func everyTurn(scene: String, pay: OrderMove) throws {
+        let world = try OrderExplorer(.named(scene)).world
+        let (start, cut) = (try world.save(), world.core.journal.count)
+        var (turns, hasEnded, cases) = (0, false, 0)
+        while !hasEnded {
+            turns += 1
+            for shard in (0..<OrderWorld.shards).map({ ShardID($0) })
+            where shard != OrderID(text: world.order)?.shard {
+                let place = "\(scene), \(pay), shard \(shard) after \(turns) turns"
+                try world.restore(start)
+                let host = ExplorerHost(world)
+                try world.begin(pay, on: host)
+                host.run(until: turns)
+                hasEnded = host.answer != nil
+                let journal = world.core.journal
+                guard journal.count > cut, host.turns.last?.isWrite == true,
+                    journal[cut...].contains(where: { $0.header.shard == shard }),
+                    try world.run("ORDER.DETAILS \(world.order)")["state"] == .text("paying")
+                else { continue }
+                try world.core.lose([shard], after: cut)
+                world.store = ExplorerStore()
+                let found = try recover(world)
+                cases += found.count
+                let details = try world.run("ORDER.DETAILS \(world.order)")
+                #expect(details["way"] != .text("outside"), "\(place): \(details)")
+                // The provider repeats a callback that had no reply.
+                let again = ExplorerHost(world)
+                try world.begin(pay, on: again, isRetry: true)
+                again.run()
+                try world.settle()
+                try decideCases(of: world, isBooked: true, place)
+                #expect(
+                    world.store.balances[OrderAccount.escrow(of: world.order)]
+                        == OrderTerms.pricedFen, "\(place)")
+                try end(world, hasCases: false, isBooked: true, place)
+            }
+        }
+        #expect(cases > 0, "no cut has cost the order its payment")
     }
 
     /// What `downpour recover` does once every shard serves.

@@ -205,7 +205,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         paymentTimes = TimingWheel()
         trades.dueTimes = TimingWheel()
         trades.endTimes = TimingWheel()
-        (trades.outgoing, trades.stuck, trades.cases) = ([], [], [])
+        (trades.outgoing, trades.stuck, trades.cases, trades.lossCases) = ([], [], [], [:])
         (trades.reported, trades.unconfirmed, trades.lines) = ([:], [], [])
         finance.doneTimes = TimingWheel()
         finance.scan = TableScan()

@@ -38,6 +38,7 @@ struct LostOrders<Store: RepairStore> {
         switch stored.entry {
         case .orderPaid(let paid):
             payments[paid.order.text, default: []].append(paid.payment.description)
+            if isNear, Trade.namesFunds(paid.payment.description) { orders.insert(paid.order.text) }
         case .orderRefunded(let refund):
             refunds[refund.order.text, default: []].append(refund.amountFen)
         default:
@@ -166,14 +167,17 @@ struct LostOrders<Store: RepairStore> {
     }
 
     private func lostSource(of account: OrderAccount, near: [Trade]) throws -> LostOrder? {
-        guard account.isPaid, try trades(where: "id", account.source).isEmpty else { return nil }
+        // A late payment, and that of an earlier order, reaches the account a step after the order.
+        let arriving = payments[account.order]?.first(where: Trade.namesFunds)
+        guard let source = account.isPaid ? account.source : arriving,
+            try trades(where: "id", source).isEmpty
+        else { return nil }
         var lost = LostOrder(
-            kind: .debit, order: account.order, about: account.source,
-            payer: account.fields.payer,
+            kind: .debit, order: account.order, about: source, payer: account.fields.payer,
             payee: OrderAccount.escrow(of: account.order), fen: account.fen)
-        guard Trade.kind(ofID: account.source) == .receipt else { return lost }
-        let payment = near.first { $0.kind == .payment && $0.receipt == account.source }
-        (lost.kind, lost.about) = (.receipt, payment?.id ?? account.source)
+        guard Trade.kind(ofID: source) == .receipt else { return lost }
+        let payment = near.first { $0.kind == .payment && $0.receipt == source }
+        (lost.kind, lost.about) = (.receipt, payment?.id ?? source)
         lost.provider = payment?.provider ?? account.receiptSummary?.provider ?? lost.provider
         (lost.payer, lost.transaction) = (
             "external:" + lost.provider, payment?.transaction ?? account.fields.transaction

@@ -206,6 +206,11 @@ public struct Trade: Equatable, Sendable {
         return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
     }
 
+    /// True if an order's payment has the form of a receipt's or a charge's id.
+    public static func namesFunds(_ payment: String) -> Bool {
+        [.receipt, .charge].contains(kind(ofID: payment))
+    }
+
     /// Nil if the text is not an id.
     public static func kind(ofID id: String) -> Kind? {
         var id = id

@@ -47,6 +47,8 @@ struct TradeBook: ~Copyable {
     var lines: [PayoutLine] = []
     /// The slots of the open cases.
     var cases: Set<Int> = []
+    /// The ids of those that are about a loss, by their orders.
+    var lossCases: [String: Set<String>] = [:]
     /// The ids of the refunds that a transfer could record again, by `Trade.handRecordKey`.
     var reported: [UInt64: Set<String>] = [:]
 
@@ -57,10 +59,20 @@ struct TradeBook: ~Copyable {
 
     /// The id of an open case about what the order has lost.
     func lossCase(of order: OrderID) -> String? {
-        guard !cases.isEmpty else { return nil }
-        let text = order.text
-        return cases.filter { rows[$0].trade.order == text && rows[$0].trade.problem == .lost }
-            .map { rows[$0].trade.id }.min()
+        lossCases.isEmpty ? nil : lossCases[order.text]?.min()
+    }
+
+    mutating func addCase(_ slot: Int) {
+        let trade = rows[slot].trade
+        cases.insert(slot)
+        if trade.problem == .lost { lossCases[trade.order, default: []].insert(trade.id) }
+    }
+
+    mutating func removeCase(_ slot: Int) {
+        guard cases.remove(slot) != nil else { return }
+        let trade = rows[slot].trade
+        lossCases[trade.order]?.remove(trade.id)
+        if lossCases[trade.order]?.isEmpty == true { lossCases[trade.order] = nil }
     }
 
     /// When a signal is due, by the monotonic clock.

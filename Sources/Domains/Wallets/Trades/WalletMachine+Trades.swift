@@ -231,14 +231,14 @@ extension WalletMachine {
         trades.endTimes.remove(UInt32(slot))
         trades.outgoing.remove(slot)
         trades.stuck.remove(slot)
-        trades.cases.remove(slot)
+        trades.removeCase(slot)
         if row.trade.kind == .payout {
             trades.unconfirmed.remove(slot)
             trades.updateLine(slot, nowMs: step.monotonicMs)
             if row.trade.isInLine { return }
         }
         if row.trade.state == .open, let known = CashierCase(row.trade) {
-            trades.cases.insert(slot)
+            trades.addCase(slot)
             if known.followsTrade { return }
         }
         if row.trade.isOpen, row.trade.isOutgoing { trades.outgoing.insert(slot) }

@@ -13,7 +13,12 @@ extension Cashier {
                 .case, ["order", lost.order] + parts, payer: OrderAccount.escrow(of: lost.order))
             let known = try clerk.add(LossCase(id: id, lost))
             // The order's shard may still wait for the repair. Each check of the case tries again.
-            if known.isOpen { try clerk.ifPossible { try clerk.hold(known) } }
+            if known.isOpen {
+                try clerk.ifPossible {
+                    try clerk.fundAccount(with: lost)
+                    try clerk.hold(known)
+                }
+            }
             return .body(try clerk.decode(CashierCase.self, known.trade).reply(nowMs: nowMs))
         }
     }
@@ -32,8 +37,18 @@ extension Clerk {
         if known.lost.kind == .debit { try hold([known.lost.order], for: known.id, fen: 0) }
     }
 
+    /// Goes on with a lost payment that has reached its order, but not yet the order's account.
+    fileprivate func fundAccount(with lost: LostOrder) throws {
+        guard [.debit, .receipt].contains(lost.kind), !lost.about.isEmpty,
+            let view = try view(of: lost.order), view.order.payment == lost.about,
+            view.account?.isPaid == false
+        else { return }
+        _ = try fund(view, with: .init(id: lost.about, fen: lost.fen, record: nil))
+    }
+
     func advance(lost known: LossCase) throws {
         let lost = known.lost
+        try fundAccount(with: lost)
         if known.chosen.isEmpty {
             guard try mend(known) else { return try hold(known) }
         } else if lost.kind == .debit {

@@ -110,27 +110,29 @@ extension Clerk {
         try once {
             var view = known
             let funds = OrderRules.Funds(id: source.id, fen: known.costFen, record: source.trade)
-            func rule(_ view: OrderView) throws -> OrderRules.Paying {
-                try OrderRules.pay(with: funds, view, nowMs: cashier.nowMs)
-            }
             let order = view.order.id
             if view.order.isReserved, Cashier.takesSteps(order) {
                 let step = OrderStep.pay(source: Text64(source.id), funds.fen, record: source.bytes)
                 view = try self.view(of: order.text, after: step).existing(order.text)
             }
             while true {
-                switch try decide({ try rule(view) }) {
+                switch try decide({ try OrderRules.pay(with: funds, view, nowMs: cashier.nowMs) }) {
                 case .bought: return true
                 case .surplus: return false
                 case .record(let fen):
                     guard try pay(order, fen: fen, with: source.id) else { return false }
                     view.know(payment: source.id)
-                case .fund:
-                    view = try changeAccount(in: view) {
-                        if case .fund(let account) = try rule($0) { account } else { nil }
-                    }
+                case .fund: view = try fund(view, with: funds)
                 }
             }
+        }
+    }
+
+    /// Enters the payment that has bought an order in its account, unless that has one.
+    func fund(_ view: OrderView, with funds: OrderRules.Funds) throws -> OrderView {
+        try changeAccount(in: view) {
+            let paying = try OrderRules.pay(with: funds, $0, nowMs: cashier.nowMs)
+            return if case .fund(let account) = paying { account } else { nil }
         }
     }
 

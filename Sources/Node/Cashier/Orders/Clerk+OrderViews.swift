@@ -150,7 +150,7 @@ extension Clerk {
     /// The receipt or the charge that a priced order knows as this payment. A caller's own id of a
     /// payment may look like theirs.
     func funds(_ payment: String, for order: OrderID) throws -> Trade? {
-        guard [.receipt, .charge].contains(Trade.kind(ofID: payment)) else { return nil }
+        guard Trade.namesFunds(payment) else { return nil }
         return try load(payment).flatMap { $0.orders.contains(order.text) ? $0 : nil }
     }
 
