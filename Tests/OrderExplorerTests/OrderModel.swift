@@ -16,7 +16,7 @@ struct OrderModel {
     private let unpricedFen: Int64
     /// The reply to the refund of the whole cart, once it has been made.
     private var cartRefund: String?
-    /// True if the order was archived with none of the buyer's money. The store says only that.
+    /// True if the order was archived with no money from the buyer's wallet. The store says only that.
     private var isArchivedEmpty = false
     private var state = State.reserved
     private var isPriced = false
@@ -171,7 +171,7 @@ struct OrderModel {
     }
 
     mutating func archive() {
-        isArchivedEmpty = state == .cancelled || (isEarlier && returnedFen == paidFen)
+        isArchivedEmpty = isLine || state == .cancelled || (isEarlier && returnedFen == paidFen)
     }
 
     private mutating func payFromWallet(hasFee fee: Bool) -> String {
