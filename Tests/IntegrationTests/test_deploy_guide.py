@@ -111,6 +111,7 @@ def grab(shell, user, rain):
     return found["node"], re.findall(r"(?i)downpour-node: (\w+)", reply)[-1]
 
 
+@pytest.mark.long
 @pytest.mark.load
 def test_the_guide_leads_to_a_local_grab_a_load_test_and_a_fourth_node(site):
     shell, maria, redis = site
