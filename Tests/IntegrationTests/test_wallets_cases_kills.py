@@ -384,7 +384,8 @@ def test_everyone_has_the_right_amount(directory, make_node, payments, kills):
             stored = store_rows(
                 node, "SELECT wallet, balance, held FROM v1_wallets WHERE balance OR held")
             assert set(stored) == {(wallet, fen, 0) for wallet, fen in ledger.items() if fen}
-            return facts.cases(node) == []
+            assert facts.cases(node) == []
+            return True
         eventually(is_right, what="books that equal the ledger")
         facts.run("audit", "--admin", node.ready["admin"], env=node.env)
         print(f"{len(shop.purchases)} payments, {kills + 2 * min(kills, 3)} kills, "
